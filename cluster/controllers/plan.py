@@ -1,4 +1,8 @@
-"""The actions that a reconciler returns. `plan_executor` executes them in order and stops at the first that fails."""
+"""The actions that a reconciler returns. `plan_executor` executes them in order and stops at the first that fails.
+
+The built-in controllers give their reasons in a write's `decision` and a plan's `waits`, for `capstan why`. Both may be
+left out, and neither counts when plans are compared.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +12,7 @@ from typing import Any, Literal
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.client.client import Client
+from cluster._world.decisions.values import Decision
 
 Object = dict[str, Any]
 
@@ -15,6 +20,7 @@ Object = dict[str, Any]
 @dataclass(frozen=True, slots=True)
 class Create:
     obj: Object
+    decision: Decision | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +30,7 @@ class Update:
 
     obj: Object
     subresource: str = ""
+    decision: Decision | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +45,7 @@ class Patch:
     patch: Object
     subresource: str = ""
     type: Literal["merge", "strategic"] = "merge"
+    decision: Decision | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +58,7 @@ class Delete:
     uid: str = ""
     propagation: Literal["", "Background", "Foreground", "Orphan"] = ""
     grace: int | None = None
+    decision: Decision | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +134,8 @@ class Plan:
     _counted: int = field(default=0, compare=False, repr=False)
     """The number of objects that the reconciler took from counts, without reading them. The pause of a paced controller
     grows with them too, because it also limits how often the status of a large set is written."""
+    waits: tuple[Decision, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    """All that the key waits for now. A wait that the next plan lacks has ended."""
 
 
 DONE = Plan()
@@ -136,6 +147,7 @@ class PlanBuilder:
 
     actions: list[Action] = field(default_factory=list)
     requeue_after: float | None = None
+    waits: list[Decision] = field(default_factory=list, compare=False, repr=False, kw_only=True)
 
     def add(self, action: Action) -> None:
         self.actions.append(action)
@@ -146,4 +158,4 @@ class PlanBuilder:
             self.requeue_after = seconds
 
     def build(self) -> Plan:
-        return Plan(tuple(self.actions), self.requeue_after)
+        return Plan(tuple(self.actions), self.requeue_after, waits=tuple(self.waits))

@@ -56,6 +56,7 @@ from cluster._kubernetes.controllers import (
     ttlafterfinished,
 )
 from cluster._kubernetes.controllers.controller import Context, Controller, Failure
+from cluster._kubernetes.controllers.decision_log import DecisionLog
 from cluster._kubernetes.controllers.pki_controllers import SigningKeyFiles, pki_controllers
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor, PlanFailed
 from cluster._world.host import Host
@@ -184,6 +185,7 @@ class Runner:
     ) -> None:
         executor = PlanExecutor(client, informers.cache, Recorder(client, controller))
         self._set_up(host, timing, controller, informers.cache, executor)
+        executor.on_write = self._decisions.wrote
         for kind in controller.kinds:
             informers.add(kind).on_change(partial(self._changed, kind))
 
@@ -193,6 +195,7 @@ class Runner:
         self._timing = timing
         self._cache = cache
         self._executor = executor
+        self._decisions = DecisionLog(host, controller.name)
         self._memory: Any = None
         self._unobserved: deque[tuple[str, Object | None, Object | None]] | None = None
         """The changes that wait while a new memory is being filled."""
@@ -253,6 +256,7 @@ class Runner:
         finally:
             self._leading = False
             self._memory = self._unobserved = None
+            self._decisions.forget(self._decisions.waiting_keys())
 
     async def _observe_cache(self) -> None:
         """Shows the new memory each cached object as an addition, as an informer's first list would."""
@@ -276,11 +280,13 @@ class Runner:
 
     async def _enqueue_all(self) -> None:
         keys = dict.fromkeys(self.controller.extra_keys)  # queued at the end, or each slice would repeat its owners
+        waiting = self._decisions.waiting_keys()
         for kind in self._resynced_kinds():
             for number, obj in enumerate(self._cache.list(kind), 1):
                 keys.update(dict.fromkeys(self.controller.keys(self._cache, kind, None, obj)))
                 if number % RESYNC_SLICE == 0:
                     await asyncio.sleep(0)
+        self._decisions.forget(waiting.difference(keys))  # not every controller reconciles a deleted object
         for key in keys:
             self._queue.add(key)
         self._wake.set()
@@ -345,6 +351,7 @@ class Runner:
             await self._executor.execute(plan)
         except PlanFailed as failed:
             marks.mark_failure(self._host, failed)
+            self._decisions.failed(key, plan, failed)
             self._failed(key, failed.failure, failed.error)
         else:
             marks.mark_plan(self._host, self.controller.name, plan)
@@ -355,6 +362,7 @@ class Runner:
             self._wake.set()
 
     def _succeeded(self, key: str, plan: Plan) -> None:
+        self._decisions.succeeded(key, plan)
         self._failures.pop(key, None)
         self._queue.forget(key)
         if plan.requeue_after is not None:

@@ -17,8 +17,10 @@ from typing import Any
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.reasons import decided, seen, waiting
 from cluster._kubernetes.controllers.view import View
 from cluster._kubernetes.controllers.zones import Zones
+from cluster._world.decisions.values import Decision, Earlier, Silence, Trigger
 from cluster.controllers.plan import Emit, Object, Patch, Plan, PlanBuilder, Update, Verify
 
 LEASE_NAMESPACE = "kube-node-lease"
@@ -42,6 +44,8 @@ MONITOR = "#monitor"
 """The key that keeps the passes going."""
 STARTUP_GRACE_PERIODS = 12
 """A new node has so many monitor periods for its first status (--node-startup-grace-period, 60 s)."""
+_NAMED_NODES = 8
+"""A decision about a disrupted zone names at most so many of its lost nodes."""
 _ROUNDING = 1e-6
 """Seconds by which a timer may fire early."""
 
@@ -182,15 +186,19 @@ def renew_time(lease: Object | None) -> str:
     return str(((lease or {}).get("spec") or {}).get("renewTime") or "")
 
 
+def _grace(node: Object, ctx: Context) -> float:
+    has_status = meta.condition(node, "Ready") is not None
+    return ctx.timing.node_monitor_grace if has_status else STARTUP_GRACE_PERIODS * ctx.timing.node_monitor_period
+
+
 def _grace_left(node: Object, lease: Object | None, memory: NodeHealthMonitor, ctx: Context) -> float:
     """Seconds until the node counts as unresponsive; 0 or less: it does. For a node without any heartbeat, the grace
     period starts at its creation."""
     name = meta.name_of(node)
     is_new = name not in memory.heartbeats
     last = memory.record(name, renew_time(lease), _heartbeat(node), ctx.monotonic)
-    has_status = meta.condition(node, "Ready") is not None
-    grace = ctx.timing.node_monitor_grace if has_status else STARTUP_GRACE_PERIODS * ctx.timing.node_monitor_period
-    if is_new and lease is None and not has_status:
+    grace = _grace(node, ctx)
+    if is_new and lease is None and meta.condition(node, "Ready") is None:
         created = node["metadata"].get("creationTimestamp")
         age = ctx.now - meta.parse_time(created) if created else 0.0
         last.observed_at = ctx.monotonic - min(max(0.0, age), grace)
@@ -223,7 +231,8 @@ def _update_node(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Con
     if no_schedule == _managed(node, "NoSchedule"):
         no_execute = _wanted_no_execute(plan, node, ctx)
     if patch := taint_patch(node, no_schedule | no_execute, ctx.now):
-        plan.add(patch)
+        is_spared = not no_execute and _managed(node, "NoExecute") and execute_key(node)
+        plan.add(_spared(patch, ctx) if is_spared else patch)
 
 
 def mark_unknown(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Context) -> None:
@@ -241,7 +250,8 @@ def mark_unknown(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Con
         else:
             reason, message = "NodeStatusUnknown", "Kubelet stopped posting node status."
         conditions = meta.set_condition(conditions, type, "Unknown", reason, message, stamp)
-    plan.add(Update({**node, "status": {**(node.get("status") or {}), "conditions": conditions}}, "status"))
+    update = Update({**node, "status": {**(node.get("status") or {}), "conditions": conditions}}, "status")
+    plan.add(decided(update, "node-marked-unknown", _silence(node, ctx), seconds=_grace(node, ctx)))
     if views.node_ready(node):
         plan.add(Emit(node, "Normal", "NodeNotReady", f"Node {meta.name_of(node)} status is now: NodeNotReady"))
 
@@ -253,6 +263,8 @@ def _wanted_no_execute(plan: PlanBuilder, node: Object, ctx: Context) -> set[tup
     if present and name in memory.to_untaint:
         return set()
     memory.to_untaint.discard(name)
+    if key is not None and memory.all_zones_down:
+        plan.waits.append(waiting(node, "all-zones-down", *_losses(ctx)))
     if key is None or name not in memory.to_taint:
         return present
     wanted = {(key, "NoExecute")}
@@ -266,6 +278,7 @@ def _wanted_no_execute(plan: PlanBuilder, node: Object, ctx: Context) -> set[tup
         return wanted
     if wait is not None:
         plan.requeue_in(wait)
+    plan.waits.append(_held_by_zone(node, ctx))
     return set()
 
 
@@ -310,7 +323,60 @@ def taint_patch(node: Object, desired: set[tuple[str, str]], now: float) -> Patc
         return None
     # The patch replaces the whole list: a taint that was added meanwhile must not get lost.
     precondition = {"resourceVersion": node["metadata"].get("resourceVersion", "")}
-    return Patch("Node", "", meta.name_of(node), {"metadata": precondition, "spec": {"taints": after or None}})
+    patch = Patch("Node", "", meta.name_of(node), {"metadata": precondition, "spec": {"taints": after or None}})
+    return _taints_decided(patch, node, desired)
+
+
+# ── reasons ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _silence(node: Object, ctx: Context) -> Silence:
+    kubelet = f"kubelet-{meta.name_of(node).rpartition('-')[2]}"
+    return Silence(kubelet, "lease.*", _grace(node, ctx), through_store=True)
+
+
+def _taints_decided(patch: Patch, node: Object, desired: set[tuple[str, str]]) -> Patch:
+    present = _managed(node, "NoSchedule") | _managed(node, "NoExecute")
+    added = desired - present
+    changed = sorted(added or present - desired)
+    keys = {key for key, _ in changed}
+    because = [seen(node, "created", "ready")] if keys & {NOT_READY, UNREACHABLE} else []
+    if UNSCHEDULABLE in keys:
+        because.append(seen(node, "created", "spec"))
+    taints = [f"{key}:{effect}" for key, effect in changed]
+    return decided(patch, "node-tainted" if added else "node-untainted", *because, taints=taints)
+
+
+def _spared(patch: Patch, ctx: Context) -> Patch:
+    """Says why a node that is still lost loses its NoExecute taint."""
+    if ctx.memory.all_zones_down:
+        return decided(patch, "evictions-cancelled", *_losses(ctx))
+    return decided(patch, "node-judged-anew", Earlier("", "leader:controller-manager", "lease-acquired"))
+
+
+def _held_by_zone(node: Object, ctx: Context) -> Decision:
+    zones: Zones = ctx.memory.zones
+    zone = _zone(node)
+    interval = zones.interval(zone, ctx.timing.eviction_interval)
+    if interval is None:
+        return waiting(node, "zone-disrupted", *_losses(ctx, zone), zone=zone)
+    return waiting(node, "zone-rate-limited", seen(node, "ready"), zone=zone, seconds=interval)
+
+
+def _losses(ctx: Context, zone: str | None = None) -> list[Trigger]:
+    """Returns how the last pass knew of the lost nodes, in one zone or in all."""
+    memory: NodeHealthMonitor = ctx.memory
+    found: list[Trigger] = []
+    for name, (its_zone, is_ready) in memory.zones.nodes.items():
+        if zone not in (None, its_zone):
+            continue
+        if not is_ready:
+            found.append(seen(memory.known[name], "created", "ready"))
+        elif name in memory.silent:
+            found.append(_silence(memory.known[name], ctx))
+        if len(found) == _NAMED_NODES:
+            break
+    return found
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan
 
@@ -43,12 +44,14 @@ def observe(memory: ReadinessObservations, kind: str, old: Object | None, new: O
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     pod = view.get("Pod", *meta.split_key(key))
-    if pod is None or not _is_wrongly_ready(pod, view.get("Node", "", views.pod_node(pod))):
+    node = None if pod is None else view.get("Node", "", views.pod_node(pod))
+    if pod is None or node is None or not _is_wrongly_ready(pod, node):
         return DONE
     left = _ready_grace_left(key, views.pod_node(pod), ctx)
     if left > 0:
         return Plan((), left)
     patch = conditions_patch(pod, _not_ready(pod, pod["status"]["conditions"], ctx.now))
+    patch = decided(patch, "pod-marked-not-ready", seen(node, "ready"), node=meta.name_of(node))
     return Plan((patch, Emit(pod, "Warning", "NodeNotReady", "Node is not ready")))
 
 

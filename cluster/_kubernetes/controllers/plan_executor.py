@@ -42,10 +42,11 @@ MAX_BATCH = 32
 class PlanFailed(Exception):
     """An action failed, and those after it were not executed. `error` None: a live read did not confirm the cache."""
 
-    def __init__(self, failure: Failure, error: StatusError | None) -> None:
+    def __init__(self, failure: Failure, error: StatusError | None, write: Write | None = None) -> None:
         super().__init__(failure.message)
         self.failure = failure
         self.error = error
+        self.write = write
 
 
 class Recorder(Protocol):
@@ -101,6 +102,8 @@ class PlanExecutor:
         self._recorder = recorder
         self.other: PlanExecutor | None = None
         """The executor for the other cluster, if the controller works between two."""
+        self.on_write: Callable[[Write, Object | None], None] = lambda write, stored: None
+        """It gets each write with its answer, or with None if the write may have been made without one."""
 
     async def execute(self, plan: Plan) -> None:
         """Returns when all actions have succeeded; raises PlanFailed otherwise."""
@@ -148,23 +151,27 @@ class PlanExecutor:
         try:
             match action:
                 case Create():
-                    self._cache.record_write(await self._create(action.obj))
+                    self._cache.record_write(await self._create(action))
                 case Update() if self._is_stored(action.obj):
                     pass
                 case Update():
                     obj = _chained(action.obj, kind_key(action.obj), meta.key_of(action.obj), chain)
                     answer = await self._client.update(obj, subresource=action.subresource)
                     self._record_write(action.obj, answer, chain)
+                    self.on_write(action, answer)
                 case Patch():
                     place = f"{action.namespace}/{action.name}" if action.namespace else action.name
                     patch = _chained(action.patch, action.kind, place, chain)
                     where: Any = {"namespace": action.namespace, "subresource": action.subresource, "type": action.type}
                     answer = await self._client.patch(action.kind, action.name, patch, **where)
                     self._record_write(action.patch, answer, chain)
+                    self.on_write(action, answer)
                 case Delete():
                     await self._delete(action)
         except StatusError as error:
-            raise PlanFailed(_failure(action, error), error) from error
+            if not error.definite:
+                self.on_write(action, None)
+            raise PlanFailed(_failure(action, error), error, action) from error
 
     def _is_stored(self, obj: Object) -> bool:
         """Returns whether the cache has this very version. A controller may want a 0 or [] that is never stored, and
@@ -172,11 +179,12 @@ class PlanExecutor:
         cached = self._cache.get(kind_key(obj), meta.namespace_of(obj), meta.name_of(obj))
         return cached is not None and same(obj, cached)
 
-    async def _create(self, obj: Object) -> Object:
+    async def _create(self, action: Create) -> Object:
         """The stored object. If the outcome of the request is unknown, a read finds out: another create with a new name
         could make one object too many."""
+        obj = action.obj
         try:
-            return await self._client.create(obj)
+            stored = await self._client.create(obj)
         except StatusError as error:
             if error.definite:
                 raise
@@ -186,7 +194,10 @@ class PlanExecutor:
                 raise error from None
             if meta.controller_of(found) != meta.controller_of(obj):
                 raise
+            self.on_write(action, None)  # the read may show a later revision
             return found
+        self.on_write(action, stored)
+        return stored
 
     def _record_write(self, sent: Object, answer: Object, chain: dict[tuple[str, str], tuple[str, str]]) -> None:
         self._cache.record_write(answer)
@@ -204,6 +215,7 @@ class PlanExecutor:
                 raise
         else:
             self._cache.record_delete(answer)
+            self.on_write(action, answer)
 
     async def _verify(self, action: Verify) -> None:
         try:

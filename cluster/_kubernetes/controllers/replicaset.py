@@ -9,6 +9,7 @@ from typing import Any
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.controller import Context, Controller, Failure, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
+from cluster._kubernetes.controllers.reasons import counted, decided, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
@@ -52,14 +53,16 @@ def desired_replicas(rs: Object) -> int:
 
 def _scale(plan: PlanBuilder, view: View, rs: Object, active: list[Object], ctx: Context) -> None:
     difference = len(active) - desired_replicas(rs)
+    facts = {"pods": len(active), "wanted": desired_replicas(rs), "kind": rs["kind"], "owner": meta.name_of(rs)}
     if difference < 0:
         for _ in range(min(-difference, CREATE_BURST)):
             pod = new_pod(rs, random_pod_name(rs, ctx))
-            plan.add(Create(pod))
+            plan.add(decided(Create(pod), "replica-created", counted(rs), **facts))
             plan.add(Emit(rs, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}"))
     elif difference > 0:
         for pod in deletion_order(active, _related(view, rs))[: min(difference, BURST)]:
-            plan.add(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
+            delete = Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
+            plan.add(decided(delete, "replica-deleted", seen(rs, "created", "spec"), **facts))
             plan.add(Emit(rs, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}"))
 
 

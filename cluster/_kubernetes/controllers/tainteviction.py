@@ -7,6 +7,7 @@ again. Further taints and changed seconds do not move a timer that runs.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -15,7 +16,9 @@ from cluster._kubernetes.api.policy import disruption
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.nodelifecycle_pods import conditions_patch
+from cluster._kubernetes.controllers.reasons import decided, seen, waiting
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Decision
 from cluster.controllers.plan import Delete, Emit, Object, Plan, PlanBuilder
 
 TARGET_MESSAGE = "Taint manager: deleting due to NoExecute taint"
@@ -29,6 +32,8 @@ class _Timer:
     taints: list[views.Taint]
     due: float
     """This is a time of the monotonic clock."""
+    reason: Decision
+    """The wait as it was when the timer started."""
     has_fired: bool = False
 
 
@@ -46,6 +51,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         _set_timer(plan, timers, pod, node, ctx.monotonic)
     if key in timers:
         _evict_when_due(plan, timers[key], pod, ctx)
+    elif node is not None and _no_execute(node):
+        plan.waits.append(_toleration(pod, node))
     return plan.build()
 
 
@@ -65,11 +72,22 @@ def _set_timer(plan: PlanBuilder, timers: dict[str, _Timer], pod: Object, node: 
     if due is None:
         _cancel(plan, timers, key)
         return
+    reason = _toleration(pod, node)
     if views.untolerated_taint(taints, tolerations) is not None:
         _cancel(plan, timers, key)
     elif timer is not None and not timer.has_fired:
-        due = timer.due
-    timers[key] = _Timer(pod, taints, due)
+        due, reason = timer.due, timer.reason
+    timers[key] = _Timer(pod, taints, due, reason)
+
+
+def _toleration(pod: Object, node: Object) -> Decision:
+    """Says which of the node's taints the pod tolerates for the shortest time."""
+    delays = [(views.eviction_delay([taint], views.tolerations(pod)), taint["key"]) for taint in _no_execute(node)]
+    seconds, key = min(delays, key=lambda delay: math.inf if delay[0] is None else delay[0])
+    rule = "taint-tolerated-for-ever" if seconds is None else "taint-tolerated"
+    facts = {"node": meta.name_of(node), "taint": key, "seconds": seconds}
+    owner = meta.controller_of(pod) or {}
+    return waiting(pod, rule, seen(node, "created", "taints"), owner_kind=owner.get("kind", ""), **facts)
 
 
 def _cancel(plan: PlanBuilder, timers: dict[str, _Timer], key: str) -> None:
@@ -82,6 +100,8 @@ def _evict_when_due(plan: PlanBuilder, timer: _Timer, pod: Object, ctx: Context)
     """A pod that is terminating already gets the Event and the condition too."""
     if ctx.monotonic < timer.due:
         plan.requeue_in(timer.due - ctx.monotonic)
+        if not meta.deleting(pod):
+            plan.waits.append(timer.reason)
         return
     if not timer.has_fired:
         timer.has_fired = True
@@ -92,7 +112,9 @@ def _evict_when_due(plan: PlanBuilder, timer: _Timer, pod: Object, ctx: Context)
     after = meta.set_condition(before, disruption.TARGET, "True", "DeletionByTaintManager", TARGET_MESSAGE, stamp)
     if after != before:
         plan.add(conditions_patch(pod, after))
-    plan.add(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
+    delete = Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
+    rule = "taint-evicted-again" if meta.deleting(pod) else "taint-evicted"
+    plan.add(decided(delete, rule, *timer.reason.because, **timer.reason.facts))
 
 
 def _no_execute(node: Object | None) -> list[views.Taint]:

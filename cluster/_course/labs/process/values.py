@@ -21,7 +21,8 @@ class NonsenseError(Exception):
 
 @cache
 def _field_names(kind: type) -> tuple[str, ...]:
-    return tuple(field.name for field in fields(kind))
+    """A value is rebuilt from positional arguments, so the other fields are not sent."""
+    return tuple(field.name for field in fields(kind) if not field.kw_only)
 
 
 @cache

@@ -1,0 +1,97 @@
+"""Records the decisions of one controller: each write with its revision, and each wait when it begins and ends."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.controllers.plan_executor import PlanFailed
+from cluster._world.decisions.values import Awaited, Decision, record, subject_of
+from cluster._world.host import Host
+from cluster.controllers.plan import Create, Object, Patch, Plan, Update, Write
+
+_REFUSALS = ("Forbidden", "Invalid", "BadRequest", "InternalError")
+"""Admission, validation and webhooks refuse an object with these reasons."""
+_MESSAGE_LENGTH = 160
+
+
+class DecisionLog:
+    """Each record has the fact `controller`, since one controller's decision does not end another one's wait."""
+
+    def __init__(self, host: Host, controller: str) -> None:
+        self._host = host
+        self._controller = controller
+        self._waits: dict[str, dict[str, Decision]] = {}
+        """The noted waits of each key that has any, by their subjects."""
+
+    def wrote(self, write: Write, stored: Object | None) -> None:
+        """`stored` is the answer to the write, or None if that was lost."""
+        decision = write.decision
+        if decision is None and stored is not None and not _is_bookkeeping(write):
+            facts = {"verb": type(write).__name__.lower(), "kind": stored["kind"]}
+            decision = Decision(subject_of(stored["kind"], stored), "no-reason", facts)
+        if decision is not None:
+            self._record(decision, -1 if stored is None else meta.revision_of(stored))
+
+    def succeeded(self, key: str, plan: Plan) -> None:
+        """The plan's waits replace those of the key. A decision about a subject has ended its wait already."""
+        if not plan.waits and key not in self._waits:
+            return
+        settled = {each.decision.subject for each in plan.actions if isinstance(each, Write) and each.decision}
+        waits = {wait.subject: wait for wait in plan.waits if wait.subject not in settled}
+        self._begin(key, list(waits.values()))
+        for subject, wait in self._waits.pop(key, {}).items():
+            if subject not in waits and subject not in settled:
+                self._record(Decision(subject, "wait-ended", {"wait": wait.rule}))
+        if waits:
+            self._waits[key] = waits
+
+    def failed(self, key: str, plan: Plan, failed: PlanFailed) -> None:
+        """A plan that has failed ends no wait, because it may not have reached the write that is refused."""
+        refusal = _refusal(failed)
+        self._begin(key, plan.waits if refusal is None else [refusal])
+
+    def waiting_keys(self) -> set[str]:
+        return set(self._waits)
+
+    def forget(self, keys: Iterable[str]) -> None:
+        for key in keys:
+            self._waits.pop(key, None)
+
+    def _begin(self, key: str, waits: Sequence[Decision]) -> None:
+        for wait in waits:
+            noted = self._waits.setdefault(key, {})
+            if wait.subject not in noted or _content(noted[wait.subject]) != _content(wait):
+                noted[wait.subject] = wait
+                self._record(wait)
+
+    def _record(self, decision: Decision, revision: int = 0) -> None:
+        facts = {**decision.facts, "controller": self._controller}
+        record(self._host, decision._replace(facts=facts, revision=revision))
+
+
+def _content(wait: Decision) -> tuple[object, ...]:
+    """Leaves out the revisions of what was seen, which rise with each write of a status."""
+    return wait.rule, wait.facts, [trigger for trigger in wait.because if isinstance(trigger, Awaited)]
+
+
+def _is_bookkeeping(write: Write) -> bool:
+    """Statuses and annotations are written too often to note that they have no reason."""
+    if isinstance(write, Patch):
+        return "spec" not in write.patch
+    return isinstance(write, Update) and (bool(write.subresource) or "spec" not in write.obj)
+
+
+def _refusal(failed: PlanFailed) -> Decision | None:
+    """Returns the wait of the owner whose new object the apiserver has refused."""
+    write, error = failed.write, failed.error
+    if not isinstance(write, Create) or error is None or error.reason not in _REFUSALS:
+        return None
+    owner = meta.controller_of(write.obj)
+    if owner is None or write.decision is None:
+        return None
+    # Each attempt has another random name, which would make it another wait.
+    message = error.message.replace(f' "{meta.name_of(write.obj)}"', "")
+    facts = {"kind": write.obj["kind"], "reason": error.reason, "message": message[:_MESSAGE_LENGTH]}
+    place = {"metadata": {"namespace": meta.namespace_of(write.obj), "name": owner["name"]}}
+    return Decision(subject_of(owner["kind"], place), "create-refused", facts, write.decision.because, waits=True)
