@@ -9,6 +9,7 @@ from random import Random
 
 from cluster._base.addresses import CLOUD
 from cluster._world.faults import ApiFault, CloudFault
+from cluster._world.hindrances import Hindrances
 from cluster._world.host import NO_API_FAULT, ApiFaultEffect
 from cluster._world.ruleset import RuleSet
 
@@ -36,6 +37,7 @@ class ApiFaultInjector:
     machine: str
     now: Callable[[], float]
     rng: Random
+    hindrances: Hindrances | None = None
 
     def request(self, user: str, verb: str, kind: str) -> ApiFaultEffect:
         """The effect on one request, which counts as evidence. `user`: a host on the bus or a user of the HTTPS API;
@@ -60,6 +62,8 @@ class ApiFaultInjector:
         """Evidence: a frozen cache was read. `behind`: the store has something newer."""
         for rule in self._rules("stale"):
             self.rules.count(rule.id, user, verb, behind)
+            if behind:
+                self._note_hit(rule, user)
 
     def drops_event(self, user: str, kind: str) -> bool:
         """Whether this event is left out of this watch."""
@@ -72,7 +76,14 @@ class ApiFaultInjector:
         """Whether the rule acts this time; counted either way."""
         hit = self.rng.random() < rule.probability
         self.rules.count(rule.id, user, kubernetes_verb(verb), hit)
+        if hit:
+            self._note_hit(rule, user)
         return hit
+
+    def _note_hit(self, rule: ApiFault, user: str) -> None:
+        if self.hindrances is not None:
+            seconds = rule.seconds if rule.way == "slow" else 0.0
+            self.hindrances.add(rule.id, "api", user, self.host, rule.way, seconds)
 
     def _rules(self, *ways: str) -> Sequence[ApiFault]:
         """Those that concern this host now."""

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from random import Random
 
 from cluster._world.faults import DiskFault
+from cluster._world.hindrances import Hindrances
 from cluster._world.ruleset import RuleSet
 
 _MESSAGES = {errno.ENOSPC: "No space left on device", errno.EIO: "Input/output error"}
@@ -53,6 +54,7 @@ class DiskFaultInjector:
     machine: str
     now: Callable[[], float]
     rng: Random
+    hindrances: Hindrances | None = None
 
     def any(self) -> bool:
         return bool(self.rules.rules) and bool(self._rules())
@@ -68,11 +70,17 @@ class DiskFaultInjector:
                 self.rules.count(rule.id, self.host, file.rpartition("/")[0], hit)
                 if hit:
                     acting[rule.way] = rule.seconds
+                    self._note_hit(rule)
         write = errno.ENOSPC if "full" in acting else errno.EIO if "write-error" in acting else 0
         sync = errno.EIO if "sync-error" in acting or "tear" in acting else 0
         return DiskFaultEffect(
             write, sync, acting.get("slow", 0.0), "lie" in acting, "flip" in acting, "tear" in acting
         )
+
+    def _note_hit(self, rule: DiskFault) -> None:
+        if self.hindrances is not None:
+            seconds = rule.seconds if rule.way == "slow" else 0.0
+            self.hindrances.add(rule.id, "disk", self.host, self.host, rule.way, seconds)
 
     def _rules(self) -> Sequence[DiskFault]:
         """Those that concern this host now."""

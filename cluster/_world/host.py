@@ -212,8 +212,8 @@ async def _always_on(machine: str) -> str:
     return "on"
 
 
-def _never_cut(peer: Address) -> bool:
-    return False
+def _never_cut(peer: Address) -> str:
+    return ""
 
 
 def ignore_mark(name: str) -> None:
@@ -244,9 +244,9 @@ class Host:
     cpu_wait: Callable[[], float] = float
     """Returns the seconds for which this process has waited for a core so far. Neither a pause nor any other fault
     counts, and in the simulator it stays 0."""
-    is_cut_from: Callable[[Address], bool] = _never_cut
-    """Returns whether a partition stops all messages to that host, or all from it. Only the model of TCP in
-    cluster/_world/retransmission.py may know that."""
+    cut_from: Callable[[Address], str] = _never_cut
+    """Returns the id of a partition that stops all messages to that host or all from it, or "". Only the model of TCP
+    in cluster/_world/retransmission.py may know that."""
 
 
 Component = Callable[[Host], Awaitable[None]]

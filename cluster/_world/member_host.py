@@ -27,7 +27,7 @@ def as_member(host: Host) -> Host:
         links=_MemberLinks(cluster, host.links),
         ports=_MemberPorts(cluster, host.ports),
         power=lambda machine: host.power(names.in_world(cluster, machine)),
-        is_cut_from=lambda peer: host.is_cut_from(names.in_world(cluster, peer)),
+        cut_from=lambda peer: host.cut_from(names.in_world(cluster, peer)),
     )
 
 

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
 
+from cluster._world.hindrances import Hindrances
 from cluster._world.host import Address, Envelope, Host, Receiver
 
 AWAITS_RETRANSMISSION = "awaits-retransmission"
@@ -35,6 +36,8 @@ class _Connection:
     stalled_since: float = -inf
     stalled_until: float = -inf
     """It is infinite while the cut lasts."""
+    rule: str = ""
+    """The id of the latest cut."""
 
 
 class Connections:
@@ -46,23 +49,31 @@ class Connections:
         self._host = host
         self._first_wait = first_wait
         self._receiver = receiver
-        self._connections = {peer: _Connection() for peer in peers if not host.is_cut_from(peer)}
+        self._hindrances = Hindrances(host.note, host.clock.monotonic)
+        self._connections = {peer: _Connection() for peer in peers if not host.cut_from(peer)}
         host.links.on_change(self._follow_cuts)
 
     def receive(self, envelope: Envelope) -> None:
         connection = self._connections.get(envelope.src)
         if connection is None or 0 < connection.boot < envelope.boot:
-            if self._host.is_cut_from(envelope.src):  # a handshake needs both directions
+            if rule := self._host.cut_from(envelope.src):  # a handshake needs both directions
+                self._note_stall(rule, envelope)
                 return
             connection = self._connections[envelope.src] = _Connection()
         connection.boot = max(connection.boot, envelope.boot)
         if self._host.clock.monotonic() >= connection.stalled_until:
             self._receiver(envelope)
+        else:
+            self._note_stall(connection.rule, envelope)
+
+    def _note_stall(self, rule: str, envelope: Envelope) -> None:
+        self._hindrances.add(rule, "stalled", envelope.src, self._host.name, envelope.kind)
 
     def _follow_cuts(self) -> None:
         now = self._host.clock.monotonic()
         for peer, connection in self._connections.items():
-            if self._host.is_cut_from(peer):
+            if rule := self._host.cut_from(peer):
+                connection.rule = rule
                 if now >= connection.stalled_until:
                     connection.stalled_since = now
                 connection.stalled_until = inf

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from cluster._world.faults import DELIVER, Deliveries, KillAfter, Link, LinkState, Partition, Rule
+from cluster._world.hindrances import Hindrances
 
 Count = tuple[str, str, int, int]
 """Source, destination, hit, passed: of one rule on one link. Disk faults count by host and folder of the file, API
@@ -32,6 +33,14 @@ class MessageVerdict:
 
 
 PASS = MessageVerdict(DELIVER, "")
+
+
+def _note_hit(hindrances: Hindrances, rule: str, link: Link, kind: str, before: Deliveries, after: Deliveries) -> None:
+    """A rule that has only added or taken a copy has hindered nothing."""
+    if not after:
+        hindrances.add(rule, "dropped", link.src, link.dst, kind)
+    elif (delay := min(after) - min(before)) > 0:
+        hindrances.add(rule, "delayed", link.src, link.dst, kind, delay)
 
 
 @dataclass(slots=True)
@@ -111,7 +120,9 @@ class RuleSet:
             ]
         return found
 
-    def verdict(self, link: Link, kind: str, size: int, now: float, rng: Random) -> MessageVerdict:
+    def verdict(
+        self, link: Link, kind: str, size: int, now: float, rng: Random, hindrances: Hindrances | None = None
+    ) -> MessageVerdict:
         """What happens to a message of `size` bytes sent at `now`. Only rules that match draw from `rng`."""
         if not self.rules:
             return PASS
@@ -131,6 +142,8 @@ class RuleSet:
             if deliveries != before:
                 state.hit += 1
                 touched = rule.id
+                if hindrances is not None:
+                    _note_hit(hindrances, rule.id, link, kind, before, deliveries)
             else:
                 state.passed += 1
         return PASS if deliveries is DELIVER and not (touched or kill) else MessageVerdict(deliveries, touched, kill)
@@ -145,8 +158,12 @@ class RuleSet:
 
     def stalls_connection(self, link: Link, now: float) -> bool:
         """Whether a partition stops TCP on this link, which needs both directions."""
+        return bool(self.stalling_partition(link, now))
+
+    def stalling_partition(self, link: Link, now: float) -> str:
+        """Returns the id of such a partition, or ""."""
         back = Link(link.dst, link.dst_machine, link.src, link.src_machine)
-        return bool(self.blocking_partition(link, "tcp.data", now) or self.blocking_partition(back, "tcp.data", now))
+        return self.blocking_partition(link, "tcp.data", now) or self.blocking_partition(back, "tcp.data", now)
 
     def blocking_partition(self, link: Link, kind: str, now: float, *, count: bool = False) -> str:
         """Id of the partition that forbids this delivery, or "". Receivers check messages that were under way, and

@@ -275,6 +275,7 @@ class Timeline:
                 objects=result.objects,
                 planned=step.lasting,
                 directions=directions_of(result),
+                text=result.name if step.name else "",
             )
         )
         self.results[number] = result

@@ -82,3 +82,5 @@ class FaultRecord:
     """The links that its rules have named. It is None in the runs of earlier releases."""
     absences: tuple[Absence, ...] | None = None
     """When the hosts that it has ended or stopped did not run. It is None until the journal has been read."""
+    text: str = ""
+    """What was done, if `name` does not say it: the description of a named entry, or a command as it was typed."""

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from cluster._experiments.history.effects import Effect
 from cluster._experiments.history.record import Operation
+from cluster._world.decisions.values import CHANGE, DECISION
 from cluster._world.journal import Record
 
 
@@ -38,3 +40,10 @@ class Evidence:
     now: float
     foreign: Mapping[str, str] = field(default_factory=dict)
     operations: Sequence[Operation] = ()
+    since: float = -math.inf
+    """Notes from before this time may be missing, because a cluster keeps only the latest."""
+
+    @property
+    def has_reasons(self) -> bool:
+        """It is false for a run or a cluster of an earlier release."""
+        return any(note[4] in (DECISION, CHANGE) for note in self.notes)

@@ -50,6 +50,8 @@ class Call:
     """The stored object that an update has changed, for the warnings that compare the two."""
     conversions: dict[bytes, list[dict[str, Any]] | StatusError] | None = None
     """What conversion webhooks have answered to this request, so that repeated work does not ask them again."""
+    agent: str = ""
+    """The header User-Agent of a request over HTTPS."""
 
     def warn(self, texts: Iterable[str]) -> None:
         """Each text once, however often the work is repeated."""

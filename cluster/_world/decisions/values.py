@@ -19,6 +19,8 @@ CHANGE = "change"
 Aspect = Literal["created", "spec", "labels", "taints", "bound", "ready", "ended", "deleting", "removed"]
 """What can change in an object. "ready" is a pod's or a node's condition Ready, or the ready endpoints of a slice.
 "ended" is a pod's final phase, and "deleting" the beginning of a grace period."""
+WriterKind = Literal["component", "user", "foreign", "unknown"]
+"""A foreign program records no reasons. The writer is unknown if its apiserver died before the store had answered."""
 
 
 class Change(NamedTuple):
@@ -33,6 +35,7 @@ class Change(NamedTuple):
     aspects: Mapping[Aspect, Any]
     owner: str = ""
     node: str = ""
+    by: WriterKind = "component"
 
 
 class Saw(NamedTuple):

@@ -119,7 +119,7 @@ def build_host(
     network.attach(bus.loop)
     journal.attach(bus.loop)
     scope = (network.rules, name, settings["machine"], network.time)
-    disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"))
+    disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"), bus.hindrances)
     disk = ProcDisk(Path(settings["data"]), in_thread=settings["sync_in_thread"], rules=disk_faults)
 
     def note(event: str, data: Mapping[str, Any]) -> None:
@@ -143,7 +143,7 @@ def build_host(
         links=ProcLinks(network, Path(settings["control"])),
         note=note,
         power=power,
-        is_cut_from=network.is_cut_from,
-        faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}")),
+        cut_from=network.cut_from,
+        faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), bus.hindrances),
     )
     return HostHandle(host, bus, disk, journal, network)

@@ -15,6 +15,7 @@ from cluster._base.spool import Spool
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.disk_faults import DiskFaultInjector
 from cluster._world.faults import Link
+from cluster._world.hindrances import Hindrances
 from cluster._world.host import Address, Envelope, Host, Receiver, Refusal, ignore_mark, power_of
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, SEND, Digest, Record
 from cluster._world.refusals import Refusals
@@ -67,7 +68,7 @@ class Boot(Owner):
     """One incarnation, the owner of its callbacks. `run_as` runs a function as this owner; None for a scenario's own
     host."""
 
-    __slots__ = ("disk", "early", "ids", "lamport", "number", "receiver", "refusals", "run_as")
+    __slots__ = ("disk", "early", "hindrances", "ids", "lamport", "number", "receiver", "refusals", "run_as")
 
     def __init__(self, name: str, number: int, rate: float = 1.0) -> None:
         super().__init__(name, rate)
@@ -77,6 +78,7 @@ class Boot(Owner):
         self.run_as: Callable[..., Any] | None = None
         self.early: list[Envelope] = []
         self.disk: SimDisk | None = None
+        self.hindrances: Hindrances | None = None
         self.lamport = 0
         self.ids = number << 32
 
@@ -188,9 +190,11 @@ class SimNetwork:
         """Send a message under the faults in force. Returns the fault that kills its sender, or "". `sender`: name,
         boot, Lamport time."""
         now = self.loop.now
-        verdict = self.rules.verdict(wire.link, message[2], size, now, self.rng)
+        name, boot, lamport = sender
+        sending = self.hosts[name].boot
+        assert sending is not None
+        verdict = self.rules.verdict(wire.link, message[2], size, now, self.rng, sending.hindrances)
         if not verdict.deliveries:
-            name, boot, lamport = sender
             self.record((now, lamport, name, boot, DROP, message[2], wire.link.dst, message[4], verdict.rule))
         for delay in verdict.deliveries:
             when = now + delay + self.travel(wire)
@@ -229,6 +233,8 @@ class SimNetwork:
             rule = self.rules.blocking_partition(link, kind, self.loop.now, count=True)
             if rule:
                 self._lost(host, link, kind, id, rule)
+                if boot.hindrances is not None:
+                    boot.hindrances.add(rule, "dropped", link.src, link.dst, kind)
                 return
         sent: int = message[7]
         boot.lamport = (sent if sent > boot.lamport else boot.lamport) + 1
@@ -410,16 +416,22 @@ def make_host(
     def note(event: str, data: Mapping[str, Any]) -> None:
         network.note(host, boot, event, data)
 
+    def note_hindrance(event: str, data: Mapping[str, Any]) -> None:
+        """Like a drop it is no step of the host, so the Lamport time stays."""
+        if not boot.dead:
+            network.record((network.loop.now, boot.lamport, host.name, boot.number, event, data))
+
     async def power(machine: str) -> str:
         return power_of([each.boot is not None for each in network.hosts.values() if each.machine.name == machine])
 
-    def is_cut_from(peer: Address) -> bool:
+    def cut_from(peer: Address) -> str:
         other = network.hosts.get(peer)
         link = Link(host.name, host.machine.name, peer, other.machine.name if other else "")
-        return network.rules.stalls_connection(link, network.loop.now)
+        return network.rules.stalling_partition(link, network.loop.now)
 
     mine = (network.rules, host.name, host.machine.name, network.true_time)
-    boot.disk = SimDisk(host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng))
+    boot.hindrances = Hindrances(note_hindrance, network.true_time)
+    boot.disk = SimDisk(host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng, boot.hindrances))
     return Host(
         name=host.name,
         machine=host.machine.name,
@@ -432,7 +444,7 @@ def make_host(
         ports=SimPorts(network, host, boot),
         note=note,
         power=power,
-        is_cut_from=is_cut_from,
+        cut_from=cut_from,
         mark=_mark,
-        faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}")),
+        faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}"), boot.hindrances),
     )

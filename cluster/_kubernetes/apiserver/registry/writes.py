@@ -10,6 +10,7 @@ object is therefore decided again on the store's (Kubernetes: GuaranteedUpdate).
 
 from __future__ import annotations
 
+from asyncio import CancelledError
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -58,7 +59,7 @@ from cluster._kubernetes.apiserver.registry.reads import ReadVerbs
 from cluster._kubernetes.apiserver.registry.service_allocator import ServiceAllocator
 from cluster._kubernetes.apiserver.registry.strategy import PreparedWrite
 from cluster._kubernetes.apiserver.storage.cacher import Cacher
-from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, ObjectWrite, QuotaUpdate
+from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, ObjectWrite, QuotaUpdate, WriteResult
 from cluster._kubernetes.apiserver.storage.watch_cache import VersionedObject, WatchCache
 from cluster._world.host import Host
 
@@ -305,11 +306,9 @@ class WriteVerbs:
                 return outcome.obj
             call.wrote = True
             write = ObjectWrite(kind, key, outcome.obj, 0, outcome.claims, (), within, charges)
-            written = await self._storage.commit(write, call.time_left())
+            written = await self._commit(write, None, call)
             if written.revision:
                 quotas.record_written(charges, written.revision)
-                if self._trace:
-                    _note(self._host, write, written.revision, call)
                 return VersionedObject(outcome.obj, written.revision).obj
             call.wrote = False
             if written.current is not None:
@@ -376,11 +375,9 @@ class WriteVerbs:
                 quota_updates=charges,
             )
             call.wrote = True
-            written = await self._storage.commit(write, call.time_left())
+            written = await self._commit(write, current.obj, call)
             if written.revision:
                 self._admission.quotas.record_written(charges, written.revision)
-                if self._trace:
-                    _note(self._host, write, written.revision, call)
                 return await self._answer(kind, call, outcome.obj, written.revision)
             call.wrote = False
             if written.quota_changed:
@@ -389,6 +386,20 @@ class WriteVerbs:
                 self._allocator.exclude_lost_claims(change(current.obj).obj or {}, outcome.obj, written.taken, taken)
             self._host.mark("update-raced")
             current, live = written.current, True
+
+    async def _commit(self, write: ObjectWrite, old: Object | None, call: Call) -> WriteResult:
+        """Sends a write to the store, and notes what has come of it."""
+        try:
+            written = await self._storage.commit(write, call.time_left())
+        except (StatusError, CancelledError) as error:
+            if isinstance(error, CancelledError) or not error.definite:
+                self._cacher.change_notes.unanswered(write, old, call)
+            raise
+        if written.revision:
+            self._cacher.change_notes.written(write, old, written.revision, call)
+            if self._trace:
+                _note(self._host, write, written.revision, call)
+        return written
 
     async def _decide(
         self, kind: Kind, operation: AdmissionOperation, call: Call, change: PrepareChange, old: Object, size: int

@@ -215,6 +215,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             verb=self._operation.verb,
             client=host_at(http.client_address) or self.user.name,
             size=len(http.body),
+            agent=http.headers.get("user-agent", ""),
         )
 
     def _decode_operation(self, info: ResourceInfo) -> ResourceOperation:

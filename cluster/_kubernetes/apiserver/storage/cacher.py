@@ -18,6 +18,7 @@ from typing import TypeVar
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver import errors
+from cluster._kubernetes.apiserver.change_notes import ChangeNotes
 from cluster._kubernetes.apiserver.storage.broadcaster import WatchBroadcaster
 from cluster._kubernetes.apiserver.storage.coalesced_read import CoalescedRead
 from cluster._kubernetes.apiserver.storage.member_monitor import MemberState
@@ -57,6 +58,7 @@ class Cacher:
         self._broadcaster = broadcaster
         self._timeout = timeout
         self._trace = trace
+        self.change_notes = ChangeNotes(host)
         self._filled = asyncio.Event()
         self._waiting: list[tuple[int, int, asyncio.Future[None]]] = []
         self._count = 0
@@ -280,6 +282,7 @@ class Cacher:
         if changes:
             if self._trace:
                 self._host.note("cached", {"revision": batch.revision})
+            self.change_notes.witness(changes)
             self._broadcaster.publish(changes, self._host.faults.drops_event)
         self._wake()
 

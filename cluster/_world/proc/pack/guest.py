@@ -111,9 +111,10 @@ class Guest:
         self.clock = GuestClock(network.time, self.loop, settings["skew"])
         self.links = GuestLinks(pack, name, machine)
         scope = (network.rules, name, machine, network.time)
-        disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"))
+        disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"), self.bus.hindrances)
         self._disk = GuestDisk(Path(settings["data"]), pack.volatile.setdefault(name, {}), disk_faults)
-        rng, faults = Random(f"{seed}/{name}/{boot}"), ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"))
+        rng = Random(f"{seed}/{name}/{boot}")
+        faults = ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), self.bus.hindrances)
         self.host = Host(
             name, machine, boot, self.clock, rng, self.bus, self._disk, self.links, self._note, faults, ports=self.bus
         )

@@ -180,7 +180,7 @@ class ZmqBus(LocalEnd):
 
     def _apply_rules(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
         rules = self.network.rules
-        verdict = rules.verdict(peer_socket.link, kind, len(frame), self.network.time(), self._rng)
+        verdict = rules.verdict(peer_socket.link, kind, len(frame), self.network.time(), self._rng, self.hindrances)
         if not verdict.deliveries:
             self.lost(kind, peer_socket.link.dst, id, verdict.rule)
             if any(isinstance(rule, Corrupt) and rule.id == verdict.rule for rule in rules.rules):
@@ -346,6 +346,7 @@ class ZmqBus(LocalEnd):
             rule = network.rules.blocking_partition(link, envelope.kind, now, count=True)
             if rule:
                 self.lost(envelope.kind, src, envelope.id, rule)
+                self.hindrances.add(rule, "dropped", src, self._name, envelope.kind)
                 return
         lamport = network.lamport = max(network.lamport, envelope.lamport) + 1
         journal = self._journal

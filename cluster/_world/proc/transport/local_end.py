@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from cluster._world.hindrances import Hindrances
 from cluster._world.host import Address
 from cluster._world.journal import DROP
 from cluster._world.proc.journal import Journal
@@ -28,6 +29,7 @@ class LocalEnd:
         self._name = name
         self._boot = boot
         self._journal = journal
+        self.hindrances = Hindrances(self.note, network.time)
 
     def lost(self, kind: str, peer: Address, id: int, why: str) -> None:
         """Record that a message was dropped. `why`: the id of a rule, or a reason."""

@@ -356,7 +356,7 @@ class NetworkState:
             return True
         return not self.rules.stalls_connection(Link("", mine, "", machine), self.time())
 
-    def is_cut_from(self, peer: str) -> bool:
+    def cut_from(self, peer: str) -> str:
         other = self.peers.get(peer)
         link = Link(self.name, self.machine, peer, other.machine if other else "")
-        return self.rules.stalls_connection(link, self.time())
+        return self.rules.stalling_partition(link, self.time())

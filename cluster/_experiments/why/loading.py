@@ -1,0 +1,83 @@
+"""Turns what a run or a cluster has recorded into `Evidence`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from operator import itemgetter
+from typing import Any
+
+from cluster._experiments.history.run import InjectedFault, Run
+from cluster._experiments.why.evidence import Evidence, Fault
+from cluster._world.decisions.values import CHANGE, Change
+from cluster._world.faults import POD
+from cluster._world.journal import JOURNAL_SPOOLING, Record
+from cluster._world.reasons import REASONS, UNANSWERED, WITNESSED
+
+_time = itemgetter(0)
+
+
+def evidence_of_run(run: Run) -> Evidence:
+    """Of a federation, pass the run of one cluster (`history.members.of_cluster`)."""
+    notes = notes_of(JOURNAL_SPOOLING.select(run.records, REASONS))
+    now = max(run.meta.seconds, notes[-1][0] if notes else 0.0)
+    return Evidence(notes, faults_of(run.strikes), run.meta.machines, now, run.meta.programs, run.operations)
+
+
+def notes_of(reasons: Iterable[Record]) -> list[Record]:
+    """Returns the records in the order of time, with one note for each change.
+
+    A change has the time at which the first apiserver knew of it, so that it precedes its effects."""
+    notes: list[Record] = []
+    places: dict[tuple[str, int], int] = {}
+    unanswered: dict[str, list[Mapping[str, Any]]] = {}
+    for record in sorted(reasons, key=_time):
+        event, data = record[4], record[5]
+        if event == WITNESSED:
+            for row in data["changes"]:
+                if places.setdefault((row[1], row[2]), len(notes)) == len(notes):
+                    notes.append((*record[:4], CHANGE, Change(*row)._asdict()))
+        elif event == UNANSWERED:
+            unanswered.setdefault(data["uid"], []).append(data)
+        elif event == CHANGE:
+            place = places.setdefault((data["uid"], data["revision"]), len(notes))
+            if place == len(notes):
+                notes.append(record)
+            else:
+                notes[place] = (notes[place][0], *record[1:])
+        else:
+            notes.append(record)
+    for (uid, _), place in places.items():
+        if uid in unanswered:
+            notes[place] = _with_writer(notes[place], unanswered[uid])
+    return notes
+
+
+def _with_writer(note: Record, unanswered: list[Mapping[str, Any]]) -> Record:
+    """Gives a witnessed change the writer of the unanswered write that has made it.
+
+    A write is conditional on the revision before it, so the object's next change settles it either way."""
+    change = note[5]
+    settled = [write for write in unanswered if write["revision"] < change["revision"]]
+    unanswered[:] = [write for write in unanswered if write["revision"] >= change["revision"]]
+    fitting = [write for write in settled if write["aspects"] == change["aspects"]]
+    if change["writer"] or len({write["writer"] for write in fitting}) != 1:
+        return note
+    return (*note[:5], {**fitting[0], "revision": change["revision"]})
+
+
+def faults_of(injected: Iterable[InjectedFault]) -> list[Fault]:
+    return [_fault(fault) for fault in injected if not fault.error]
+
+
+def _fault(fault: InjectedFault) -> Fault:
+    text, subjects = fault.text or fault.name, tuple(dict.fromkeys(_subjects(fault)))
+    return Fault(fault.id, fault.action, text, fault.since, fault.until, fault.effects, fault.rules, subjects)
+
+
+def _subjects(fault: InjectedFault) -> Iterator[str]:
+    yield from (f"{kind}/{key}" for kind, key in fault.objects)
+    for effect in fault.effects_of("evicted", "ended", "stopped"):
+        yield from (f"Pod/{name.removeprefix(POD)}" for name in effect.targets if name.startswith(POD))
+    if fault.nature.family == "machine":
+        for effect in fault.effects_of("cordoned", "joined", "removed"):
+            yield from (f"Node/{name}" for name in effect.targets)

@@ -1,0 +1,17 @@
+"""The events of the journal that explain something. They are kept at every level of the journal, and longer."""
+
+from __future__ import annotations
+
+from cluster._world.decisions.values import CHANGE, DECISION
+from cluster._world.hindrances import HINDERED
+from cluster._world.retransmission import AWAITS_RETRANSMISSION
+
+WITNESSED = "witnessed"
+"""An apiserver's watch has shown `changes`, each with the fields of a `Change` in their order. They stand in for the
+note of an apiserver that died, or gave up, before the store had answered its write."""
+UNANSWERED = "unanswered-write"
+"""The `Change` that a write would make, whose outcome is unknown. Its revision is the one that it was to replace."""
+
+OF_PROCESSES = ("boot", "crash", "exit", "exited", "pause", "resume", "poweroff", "poweron", "remove", "wipe")
+OF_FAULTS = ("heal", "expire", HINDERED, AWAITS_RETRANSMISSION)
+REASONS = frozenset((DECISION, CHANGE, WITNESSED, UNANSWERED, "role", *OF_PROCESSES, *OF_FAULTS))
