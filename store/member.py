@@ -17,6 +17,7 @@ from math import inf
 from mypy_extensions import mypyc_attr
 
 from cluster._base.errors import InvariantViolation, StatusError
+from cluster._world.decisions.values import record
 from cluster._world.host import Envelope, Host, Receiver
 from cluster._world.retransmission import Connections
 from cluster._world.rpc import Rpc
@@ -216,6 +217,8 @@ class Member:
             self._snapshotter.run(self.applied, self._applied_bytes)
             self._step_node()
             while not self._is_installing():
+                while self.node.decisions:  # before the messages that carry them out
+                    record(self.host, self.node.decisions.popleft())
                 ready = self.node.ready()
                 if ready is None:
                     break

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
+from cluster._world.decisions.failed_requests import FailedRequests, symptom_of
 from cluster._world.host import Address
 from cluster._world.rpc import Rpc
 
@@ -75,6 +76,7 @@ class Router:
         self.forwarder: Address = ""
         """The member through which a client of etcd would write. That loses a write which it forwards to a leader that
         has just died, so such a write is not sent again here either."""
+        self.failures = FailedRequests(rpc.host)
         self._prefer = prefer
         self._rpc = rpc
         self._loop = asyncio.get_running_loop()
@@ -165,15 +167,20 @@ class Router:
             self._refresh_members(target)
         try:
             if write:
-                return await self._write(target, kind, body, within)
-            return await self._rpc.call_batched(target, kind, body, min(within, READ_ATTEMPT))
+                answer = await self._write(target, kind, body, within)
+            else:
+                answer = await self._rpc.call_batched(target, kind, body, min(within, READ_ATTEMPT))
         except StatusError as error:
+            self._note_failure(error, target, began)
             if not self._should_retry(error, target, body, write):
                 raise
             state = RetryState(within, began + within, error)
             if error.reason == "Dropped":
                 await self._ensure_not_applied(body, state)
             return await self._retry_until_deadline(kind, body, state, write)
+        if self.failures.is_failing:
+            self.failures.served(target)
+        return answer
 
     async def _retry_until_deadline(self, kind: str, body: Any, state: RetryState, write: bool) -> Any:
         loop = self._loop
@@ -192,14 +199,24 @@ class Router:
             target = self._leader or self.members[self._next]
             try:
                 if write:
-                    return await self._write(target, kind, body, left)
-                return await self._rpc.call_batched(target, kind, body, min(left, READ_ATTEMPT))
+                    answer = await self._write(target, kind, body, left)
+                else:
+                    answer = await self._rpc.call_batched(target, kind, body, min(left, READ_ATTEMPT))
+                self.failures.served(target)
+                return answer
             except StatusError as error:
+                self._note_failure(error, target, state.deadline - left)
                 if not self._should_retry(error, target, body, write):
                     raise
                 state.record(error)
                 if error.reason == "Dropped":
                     await self._ensure_not_applied(body, state)
+
+    def _note_failure(self, error: StatusError, target: Address, sent: float) -> None:
+        if error.reason == "NotLeader" and error.details.get("leader"):
+            return  # this is how every client finds the leader
+        if error.reason in ("Timeout", "ServiceUnavailable", "NotLeader", "NoQuorum"):
+            self.failures.failed(target, symptom_of(error), "store.", self._loop.time() - sent)
 
     def _should_retry(self, error: StatusError, target: Address, body: Any, write: bool) -> bool:
         """May the request be sent once more? Sets `_leader` or `_next` to the member to try."""

@@ -2,7 +2,8 @@
 
 `node.py` has the interface (step, tick, propose, ready, advance, applied_to); `state.py` holds what a member knows, and
 `leader.py`, `follower.py` and `election.py` act on it. `log.py`, `progress.py`, `read_index.py`, `quorum.py`,
-`confchange.py` and `adaptive_timeout.py` each have one concept. `store/member.py` is the loop around it.
+`confchange.py` and `adaptive_timeout.py` each have one concept. `decisions.py` keeps the reasons for what a member
+does. `store/member.py` is the loop around it.
 
 Disk ids. A member's votes and acknowledgements are on its disk. With an empty disk it is another server, even under the
 same name, and if its answers counted as the old one's, committed entries could be lost. So:

@@ -3,7 +3,7 @@ the configuration any more (thesis 3.3, 3.4, 3.6.1, 4.2.3, 9.6)."""
 
 from __future__ import annotations
 
-from store.raft import leader
+from store.raft import decisions, leader
 from store.raft.messages import (
     Append,
     AppendReply,
@@ -30,11 +30,13 @@ def tick(state: State, was_stalled: bool = False) -> None:
     elif state.role is Role.FOLLOWER and state.grant_grace(was_stalled):
         state.election_at = state.now + 2 * state.config.heartbeat_seconds
     else:
+        decisions.timed_out(state)
         campaign(state, pre=state.config.pre_vote)
 
 
 def campaign(state: State, *, pre: bool, transfer: bool = False) -> None:
     """Request votes. `pre`: only find out whether the members would vote for us, which changes no term (9.6)."""
+    decisions.campaigned(state, pre)
     state.leader = ""
     state.votes = {state.id: True}
     state.voter_ids = {state.id: state.disk_id}
@@ -78,10 +80,12 @@ def check_term(state: State, message: Message) -> bool:
         _reject_stale(state, message)
         return False
     if isinstance(message, PreVote | Vote) and ignores_campaign(state, message):
+        decisions.answered_campaign(state, message, "leader")
         _refuse_removed_member(state, message)
         return False
     if isinstance(message, PreVote) or (isinstance(message, PreVoteReply) and message.granted):
         return True
+    decisions.saw_higher_term(state, message)
     sent_by_leader = isinstance(message, Append | InstallSnapshot)
     state.become_follower(message.term, message.src if sent_by_leader else "")
     return True
@@ -103,8 +107,10 @@ def _reject_stale(state: State, message: Message) -> None:
             state.observe_deposed_leader(message.term)
             state.outbox.append(AppendReply(state.id, message.src, state.term, 0, True, src_id=state.disk_id))
         case PreVote():
+            decisions.answered_campaign(state, message, "term")
             state.outbox.append(PreVoteReply(state.id, message.src, state.term, False, state.disk_id))
         case Vote():
+            decisions.answered_campaign(state, message, "term")
             state.outbox.append(VoteReply(state.id, message.src, state.term, False, state.disk_id))
         case _:
             pass
@@ -120,7 +126,9 @@ def _refuse_removed_member(state: State, message: PreVote | Vote) -> None:
 
 
 def on_prevote(state: State, message: PreVote) -> None:
-    granted = message.term > state.term and state.log.up_to_date(message.last_index, message.last_term)
+    objection = _objection_to_log(state, message) if message.term > state.term else "term"
+    decisions.answered_campaign(state, message, objection)
+    granted = not objection
     term = message.term if granted else state.term
     state.immediate.append(PreVoteReply(state.id, message.src, term, granted, state.disk_id))
 
@@ -132,15 +140,25 @@ def on_prevote_reply(state: State, message: PreVoteReply) -> None:
 
 def on_vote(state: State, message: Vote) -> None:
     """One vote a term, first come, first served (3.4), and none for a log that lacks entries of ours (3.6.1)."""
-    granted = (
-        can_vote_for(state, message.src)
-        and not is_promised(state, message)
-        and state.log.up_to_date(message.last_index, message.last_term)
-    )
+    objection = _objection_to_vote(state, message)
+    decisions.answered_campaign(state, message, objection)
+    granted = not objection
     if granted:
         state.vote = message.src
         state.reset_election_timer()
     state.outbox.append(VoteReply(state.id, message.src, state.term, granted, state.disk_id))
+
+
+def _objection_to_vote(state: State, message: Vote) -> str:
+    if not can_vote_for(state, message.src):
+        return "voted"
+    if is_promised(state, message):
+        return "leader"
+    return _objection_to_log(state, message)
+
+
+def _objection_to_log(state: State, message: PreVote | Vote) -> str:
+    return "" if state.log.up_to_date(message.last_index, message.last_term) else "log"
 
 
 def is_promised(state: State, message: Vote) -> bool:
@@ -175,10 +193,13 @@ def _count_votes(state: State) -> None:
     configuration = state.configuration
     result = (unanimous if configuration.founding else outcome)(configuration, state.votes)
     if result is Outcome.WON and state.role is Role.PRE_CANDIDATE:
+        decisions.won_pre_vote(state)
         campaign(state, pre=False)
     elif result is Outcome.WON:
+        decisions.won(state)
         leader.become_leader(state)
     elif result is Outcome.LOST:
+        decisions.campaign_failed(state)
         # The campaign has set the timer for the next one; as a follower we let others win meanwhile.
         state.become_follower(state.term, "")
 
@@ -186,6 +207,7 @@ def _count_votes(state: State) -> None:
 def on_timeout_now(state: State, message: TimeoutNow) -> None:
     """The leader hands over (3.10): no pre-vote, which the leader's own lease would refuse."""
     if state.role is Role.FOLLOWER and state.promotable:
+        decisions.asked_to_take_over(state, message)
         campaign(state, pre=False, transfer=True)
 
 

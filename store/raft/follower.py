@@ -7,6 +7,7 @@ at once.
 from __future__ import annotations
 
 from cluster._base.errors import InvariantViolation
+from store.raft import decisions
 from store.raft.messages import Append, AppendReply, InstallSnapshot, SnapshotMeta, SnapshotReply
 from store.raft.state import LEADER, Incoming, State
 
@@ -19,11 +20,14 @@ def on_append(state: State, message: Append) -> None:
         # But up to the commit index the log agrees with that of any leader.
         _accept_append(state, message, log.commit)
         return
+    old_last = log.last
     new = log.maybe_append(prev, message.prev_term, message.entries)
     if new is None:
         _reject_append(state, message)
         return
     if new:
+        if new[0].index <= old_last:
+            decisions.truncated(state, message, new[0].index, old_last)
         state.configurations.note(new)
     last = prev + len(message.entries)
     log.commit_to(min(message.commit, last))
@@ -125,4 +129,6 @@ def _snapshot_reply(state: State, dst: str, index: int, offset: int, done: bool)
 def _observe_leader(state: State, message: Append | InstallSnapshot) -> None:
     if state.role is LEADER:
         raise InvariantViolation(f"{message.src} and {state.id} both lead in term {state.term}")
+    if state.leader != message.src:
+        decisions.followed(state, message)
     state.observe_leader(message.src)

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from math import inf
 
 from cluster._base.errors import InvariantViolation
-from store.raft import confchange
+from store.raft import confchange, decisions
 from store.raft.confchange import ChangeRefusedError
 from store.raft.messages import (
     CONFIGURATION,
@@ -72,8 +72,10 @@ def tick(state: State, was_stalled: bool = False) -> None:
     if not config.check_quorum or not lost_quorum(state):
         state.grace_used = False
     elif not state.grant_grace(was_stalled):
+        decisions.lost_quorum(state)
         state.become_follower(state.term, "")
         return
+    decisions.check_for_stall(state)
     if state.transfer and now >= state.transfer.until:
         state.transfer = None
     if now < heartbeat_at(state):
@@ -339,6 +341,8 @@ def advance_commit(state: State) -> None:
     index = quorum_value(state.configuration, matches, 0)
     if index <= log.commit or not is_of_current_term(state, index):
         return
+    if state.reasons.commit_cause is not None:
+        decisions.committed(state, index, matches, state.reasons.commit_cause)
     before, log.commit = log.commit, index
     at = state.configurations.index
     if at <= index and (before < at or state.configuration.outgoing):
@@ -445,6 +449,7 @@ def _configuration_committed(state: State) -> None:
         # This leader is removed: it led just until that was committed (4.2.2). The most up-to-date voter takes over.
         voters = [follower for follower in state.followers.values() if follower.voter]
         send_timeout_now(state, max(voters, key=lambda follower: follower.match).id)
+        decisions.was_removed(state)
         state.become_follower(state.term, "")
 
 
@@ -472,6 +477,7 @@ def maybe_send_timeout_now(state: State) -> None:
 
 
 def send_timeout_now(state: State, to: str) -> None:
+    decisions.transferred(state, to)
     state.lease_given_up = True
     state.immediate.append(TimeoutNow(state.id, to, state.term))
 

@@ -16,6 +16,7 @@ node costs nothing:
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from math import inf
@@ -25,7 +26,8 @@ from typing import Any
 from mypy_extensions import mypyc_attr
 
 from cluster._base.errors import InvariantViolation
-from store.raft import confchange, election, follower
+from cluster._world.decisions.values import Decision
+from store.raft import confchange, decisions, election, follower
 from store.raft import leader as raft_leader
 from store.raft.confchange import ChangeRefusedError, Configurations
 from store.raft.config import Config
@@ -233,6 +235,9 @@ class Node:
             state.incoming = Incoming(stored.partial[0], "", stored.partial[1])
         self._reported = RoleChange(FOLLOWER, state.term, "")
         self._number = 0
+        self.decisions: deque[Decision] = state.reasons.decisions
+        """The reasons for what this member has done, oldest first. A shell that records them takes them out."""
+        decisions.started(state)
         state.reset_election_timer()
         if state.configuration.founding:
             # The first election is held within a heartbeat.

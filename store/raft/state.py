@@ -9,6 +9,7 @@ from math import inf
 from random import Random
 from typing import Final
 
+from cluster._world.decisions.values import Decision, Earlier, Started, Trigger
 from store.raft.adaptive_timeout import AdaptiveTimeout
 from store.raft.confchange import Configurations
 from store.raft.config import Config
@@ -56,6 +57,26 @@ class Transfer:
     to: str
     until: float
     sent: bool = False
+
+
+class _Reasons:
+    """What decisions.py remembers."""
+
+    def __init__(self) -> None:
+        self.decisions: deque[Decision] = deque(maxlen=256)
+        """Those that the shell has not taken yet. A shell need not take any, hence the limit."""
+        self.cause: Trigger = Started()
+        """Why this member has no leader."""
+        self.campaign_at = 0.0
+        self.failure: dict[str, list[str]] = {}
+        """How its last campaign failed."""
+        self.answers: dict[str, tuple[int, bool, str]] = {}
+        """Its last answer to each candidate."""
+        self.commit_cause: Earlier | None = None
+        """Set while the next commit is worth a note."""
+        self.awaited_index = 0
+        self.awaited_since = 0.0
+        self.is_stalled = False
 
 
 class State:
@@ -123,6 +144,7 @@ class State:
         """A follower needs a snapshot, and the next Ready requests one from the shell."""
         self.snapshot_asked = False
         """One was requested since the last heartbeat."""
+        self.reasons = _Reasons()
         self._voter_in: Configuration | None = None
         self._is_voter = False
 

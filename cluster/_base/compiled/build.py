@@ -31,7 +31,7 @@ CORES = {
     "store": "codec duties member",
     "store/client": "client requests router",
     "store/mvcc": "history leases lessor rows space transactions watchers",
-    "store/raft": "adaptive_timeout confchange config election follower leader log messages node "
+    "store/raft": "adaptive_timeout confchange config decisions election follower leader log messages node "
     "progress quorum read_index state",
     "store/server": "commands kv_service maintenance pending sessions snapshotter "
     "state_machine storage term_guard watch_service",

@@ -48,6 +48,7 @@ from cluster._kubernetes.apiserver.storage.health import StoreCheck
 from cluster._kubernetes.apiserver.storage.member_monitor import MemberMonitor
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
+from cluster._world.decisions.failed_requests import FailedRequests
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
 from store.client.client import StoreClient
@@ -82,7 +83,8 @@ class Apiserver:
         self.ranges = ServiceRanges(IPv4Network(config.service_cidr), (config.first_node_port, config.last_node_port))
         if config.stacked and isinstance(store, StoreClient):
             store.router.forwarder = config.prefer
-        self._monitor = MemberMonitor(store, config.prefer if config.stacked else "", timing, host.rng)
+        failures = store.router.failures if isinstance(store, StoreClient) else FailedRequests(host)
+        self._monitor = MemberMonitor(store, config.prefer if config.stacked else "", timing, host.rng, failures)
         connection = StoreConnection(timing, self._monitor)
         storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection)
         self._reencryption = Reencryption(storage, timing.request_timeout)

@@ -10,10 +10,13 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from cluster._base.errors import StatusError
+from cluster._world.decisions.failed_requests import FAILING
+from cluster._world.decisions.values import Decision, record
 from cluster._world.host import Host
 
 FALL, RISE = 3, 2
 """So many checks in a row take a server out of rotation, and put it back. These are haproxy's defaults."""
+_SUBJECT = "readiness:apiserver"
 
 
 class Rotation:
@@ -51,11 +54,13 @@ class Rotation:
             await self._until_checks_in_a_row(FALL, passed=False)
             self._is_in = False
             self._host.mark("apiserver-out-of-rotation")
+            record(self._host, Decision(_SUBJECT, "apiserver-unready", {"checks": FALL}, (FAILING,), waits=True))
             streams, self._streams = self._streams, {}
             for limit in streams:
                 limit.reschedule(asyncio.get_running_loop().time())
             await self._until_checks_in_a_row(RISE, passed=True)
             self._is_in = True
+            record(self._host, Decision(_SUBJECT, "apiserver-ready", {"checks": RISE}))
 
     async def _until_checks_in_a_row(self, count: int, *, passed: bool) -> None:
         seen = 0

@@ -28,6 +28,7 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.events import EventRecorder
+from cluster._world.decisions.failed_requests import FailedRequests, symptom_of
 from cluster._world.host import Address
 from cluster._world.rpc import Rpc, Stream
 from cluster._world.wire import MAX_OBJECT_DEPTH, nests_deeper, pack, unpack
@@ -134,6 +135,7 @@ class Client:
         self.timeout = timeout
         self.user = user
         self.servers = ApiserverPool(apiservers)
+        self.failures = FailedRequests(rpc.host)
         self.fence: Fence | None = None
         """Called right before each write: the reason why it must not be sent, or ""."""
         self._recorder: EventRecorder | None = None
@@ -151,6 +153,7 @@ class Client:
         """The same client with another timeout; both always use the same apiserver."""
         other = Client(self.rpc, self.servers.names, timeout=seconds, user=self.user)
         other.servers = self.servers
+        other.failures = self.failures
         other.fence = self.fence
         other.retries = self.retries
         return other
@@ -366,9 +369,13 @@ class Client:
                 answer = await self.rpc.call(server, kind, body, timeout=timeout)
                 self.servers.latency = loop.time() - sent
                 self.servers.record_success(server)
+                if self.failures.is_failing and _needs_store(kind, body, read=read):
+                    self.failures.served(server)
                 return answer
             except StatusError as error:
                 tries += 1
+                if _is_failure_of_server(error):
+                    self.failures.failed(server, symptom_of(error), kind, loop.time() - sent)
                 # An apiserver that names the store's new leader knows it already; the others may not.
                 if _is_failure_of_server(error) and not error.details.get("leader"):
                     self.servers.fail_over(server)
@@ -392,6 +399,11 @@ class Client:
 
 def _is_failure_of_server(error: StatusError) -> bool:
     return error.reason in FAILOVER_REASONS or bool(error.details.get("storeFailed"))
+
+
+def _needs_store(kind: str, body: Mapping[str, Any], *, read: bool) -> bool:
+    """An apiserver that has lost the store still answers the other requests from its cache."""
+    return not read or (kind.endswith((".get", ".list")) and "resourceVersion" not in body)
 
 
 class Watch:

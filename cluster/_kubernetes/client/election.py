@@ -30,9 +30,10 @@ from typing import Any
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.coordination.holder import holder_of
-from cluster._kubernetes.api.meta import Object, micro_timestamp, new_uid
+from cluster._kubernetes.api.meta import Object, micro_timestamp, new_uid, revision_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.workload import Patience
+from cluster._world.decisions.values import Decision, Earlier, Silence, Started, Trigger, record
 from cluster._world.host import Host
 
 NAMESPACE = "kube-system"
@@ -40,6 +41,8 @@ JITTER_FACTOR = 1.2
 """A standby waits for leader_retry, and up to so many times that in addition. A leader renews without jitter."""
 _EVENT_SOURCES = {"kube-scheduler": "default-scheduler"}
 """The components whose Events do not carry the name of their Lease."""
+_COMPONENTS = {"karmada-controller-manager": "federation-manager", "karmada-agent": "federation-agent"}
+"""The components that are not named after their Lease."""
 
 
 @dataclass(slots=True)
@@ -59,13 +62,26 @@ class Candidate:
     """The Lease was seen when it was not this candidate's."""
     stretch: float = 1.0
     """The factor of rule 5 that the leader relies on."""
+    predecessor: str = ""
+    """The host of the last other holder that was seen."""
+    expired_after: float | None = None
+    """Seconds for which that holder had left the Lease unchanged when it was taken. None if it was free."""
 
     def observe(self, lease: Object | None, now: float) -> None:
         """The Lease as it was read; a change restarts the wait of rule 1."""
+        self._remember_predecessor(now)
         if _lease_record(lease) != _lease_record(self.observed):
             self.observed_at = now
         self.observed = lease
         self.has_predecessor |= lease is not None and self.holder != self.identity
+
+    def _remember_predecessor(self, now: float) -> None:
+        if self.observed is None:
+            self.predecessor, self.expired_after = "", None
+        elif not self.holder:
+            self.expired_after = None
+        elif self.holder != self.identity:
+            self.predecessor, self.expired_after = holder_of(self.observed), now - self.observed_at
 
     @property
     def holder(self) -> str:
@@ -109,6 +125,28 @@ class Candidate:
         """Rule 2: the end of the leadership, unless it is renewed."""
         return -math.inf if self.leading_since is None else self.leading_since + self.renew_deadline * self.stretch
 
+    def acquisition(self, subject: str, host: str, beginning: Trigger) -> Decision:
+        """Says why it has got the Lease. `beginning` is what has made `host` a new candidate (rule 6)."""
+        facts: dict[str, Any] = {"holder": "", "seconds": 0.0, "own": False, "released_by": ""}
+        cause = beginning
+        if self.expired_after is not None:
+            facts.update(holder=self.predecessor, seconds=round(self.expired_after, 3), own=self.predecessor == host)
+            if self.predecessor != host:
+                cause = Silence(self.predecessor, "lease.renew", facts["seconds"], through_store=True)
+        elif self.predecessor:
+            facts.update(released_by=self.predecessor)
+            cause = Earlier(self.predecessor, subject, "lease-released")
+        return Decision(subject, "lease-acquired", facts, (cause,), revision=revision_of(self.observed or {}))
+
+    def loss(self, subject: str, apiserver: str, now: float) -> Decision:
+        """Says why it leads no more."""
+        if self.holder not in ("", self.identity):
+            holder = holder_of(self.observed)
+            return Decision(subject, "lease-lost", {"holder": holder}, (Earlier(holder, subject, "lease-acquired"),))
+        seconds = round(now - self.observed_at, 3)
+        silence = Silence(apiserver, "lease.*", seconds, through_store=True)
+        return Decision(subject, "lease-lost", {"holder": "", "seconds": seconds}, (silence,))
+
 
 def _lease_record(lease: Object | None) -> Any:
     return None if lease is None else (lease["metadata"].get("uid"), lease.get("spec"))
@@ -149,6 +187,7 @@ class Elector:
         self._client.fence = None
         self._host = host
         self._name = name
+        self._subject = "leader:" + _COMPONENTS.get(name, name.removeprefix("kube-"))
         self._timing = timing
         self.candidate = self._new_candidate(self._new_identity())
         client.fence = self._fence
@@ -168,14 +207,19 @@ class Elector:
         return f"{self._host.name} is not the leader of {self._name}: the write was not sent"
 
     async def run(self, work: Callable[[], Awaitable[None]]) -> None:
+        host, subject = self._host, self._subject
+        beginning: Trigger = Started()
         while True:
             await self._acquire()
+            record(host, self.candidate.acquisition(subject, host.name, beginning))
             self._note("leader")
             self._announce()
             if await self._while_leading(work):
                 await self._release()
                 return
             self._host.mark("leadership-lost")
+            record(host, self.candidate.loss(subject, self._client.server, asyncio.get_running_loop().time()))
+            beginning = Earlier("", subject, "lease-lost")
             self._note("standby")
             self.candidate = self._new_candidate(self._new_identity())
 
@@ -279,6 +323,7 @@ class Elector:
             await self._client.update({**observed, "spec": spec})
         except StatusError:
             return
+        record(self._host, Decision(self._subject, "lease-released"))
 
     def _note(self, role: str) -> None:
         self._host.note("role", {"name": self._name, "role": role, "holder": holder_of(self.candidate.observed)})

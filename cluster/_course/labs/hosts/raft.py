@@ -84,6 +84,7 @@ class StudentNode(Node):
 
     def __init__(self, config: RaftConfig, stored: Stored, rng: Random, now: float) -> None:
         super().__init__(config, Stored(), rng, now)  # compiled callers need a Node, but none of its methods runs
+        self.decisions.clear()  # a student's Raft gives no reasons
         self._config, self._stored, self._seed = config, stored, rng.getrandbits(32)
         self._peers = [name for name in config.members if name != config.id]
         self._log = list(stored.entries)

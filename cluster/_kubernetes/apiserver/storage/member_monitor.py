@@ -16,6 +16,7 @@ from random import Random
 from cluster._base.backoff import Backoff
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
+from cluster._world.decisions.failed_requests import FailedRequests
 from cluster._world.host import Address
 from store.engines import Store
 
@@ -35,7 +36,8 @@ class MemberState(IntEnum):
 class MemberMonitor:
     """`own` is the member on this machine, or "" for an apiserver that may use all members."""
 
-    def __init__(self, store: Store, own: Address, timing: Timing, rng: Random) -> None:
+    def __init__(self, store: Store, own: Address, timing: Timing, rng: Random, failures: FailedRequests) -> None:
+        self._failures = failures
         self._store = store
         self._own = own
         self._timing = timing
@@ -105,10 +107,21 @@ class MemberMonitor:
             timer.cancel()
 
     async def _probe(self) -> None:
+        before, asked = self.state, self._loop.time()
         self.state = await self._ask()
         now = self._loop.time()
+        if self.required:
+            self._note_state(before, now - asked)
         self._valid_until = now + RECENT
         self._leaderless_since = min(self._leaderless_since, now) if self.state is MemberState.LEADERLESS else inf
+
+    def _note_state(self, before: MemberState, seconds: float) -> None:
+        if self.state is MemberState.UNREACHABLE:
+            self._failures.failed(self.required, "silent", "store.", seconds)
+        elif self.state is MemberState.LEADERLESS:
+            self._failures.failed(self.required, "leaderless", "store.", seconds)
+        elif before is not MemberState.HAS_LEADER:
+            self._failures.served(self.required)
 
     async def _ask(self) -> MemberState:
         if self._loop.time() < self._redial_at and self.required:
