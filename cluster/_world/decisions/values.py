@@ -81,6 +81,12 @@ class Started(NamedTuple):
     """The component's own process has started. The cause is what has ended the one before, or the cluster's start."""
 
 
+class Struck(NamedTuple):
+    """The fault rule with this id has acted on the subject itself, as when it kills or pauses a container."""
+
+    rule: str
+
+
 class Awaited(NamedTuple):
     """The component waits until this aspect of `subject` changes."""
 
@@ -88,8 +94,8 @@ class Awaited(NamedTuple):
     aspect: Aspect
 
 
-Trigger = Saw | Counted | Silence | Earlier | Started | Awaited
-_TRIGGERS = {kind.__name__: kind for kind in (Saw, Counted, Silence, Earlier, Started, Awaited)}
+Trigger = Saw | Counted | Silence | Earlier | Started | Struck | Awaited
+_TRIGGERS = {kind.__name__: kind for kind in (Saw, Counted, Silence, Earlier, Started, Struck, Awaited)}
 
 
 class Decision(NamedTuple):
