@@ -3,5 +3,5 @@
 When something happens to a pod (an event of the watch, of the runtime, of a probe or a timer), `podworker.py` records
 it in the pod's facts (`observed_state.py`), computes the next actions from them (`podstate.py`), carries them out, and
 has the new status (`podstatus.py`) written by `status_manager.py`. `runtime.py` is the interface to containers,
-and `idling.py` applies the one fault that needs the kubelet's help.
+and `idling.py` applies the one fault that needs the kubelet's help. `decisions.py` gives the reasons for it all.
 """

@@ -7,10 +7,12 @@ after a cut the node is Ready again only at the first interval after that watch 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable
 from contextlib import suppress
 
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, views
+from cluster._world.decisions.values import Decision, Started, record, saw
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.node_lease import ATTEMPTS, NodeLease, heartbeat_backoff, sleep_between_heartbeats
 from nodes._kubelet.nodestatus import (
@@ -45,6 +47,7 @@ class NodeAgent:
         self._announced: list[NodeEvent] = []
         """The Events about a status that is not written yet. A further attempt does not repeat them."""
         self._registered = asyncio.Event()
+        self._unanswered: Decision | None = None
 
     async def run(self) -> None:
         """Register, then report for ever."""
@@ -87,12 +90,14 @@ class NodeAgent:
     async def _own_node(self) -> Object:
         """Create first: most boots are first boots, and need one request less so."""
         bare = new_node(self._context.config)
+        decision = Decision(f"Node/{self._name}", "node-registered", {}, (Started(),))
         try:
             # Without its capacity, the scheduler would find the new node full.
-            node = await self._client.create({**bare, "status": self._wanted(bare)})
+            node = await self._carry_out(decision, self._client.create({**bare, "status": self._wanted(bare)}))
         except StatusError as error:
             if error.reason != "AlreadyExists":
                 raise
+            record(self._context.host, decision)
             return await self._client.get("Node", self._name)
         self._take_answer(node)
         self._announce([*start_events(self._name), status_event(self._name, "NodeReady")])
@@ -123,11 +128,24 @@ class NodeAgent:
         if has_changed or host.clock.monotonic() >= self._report_due:
             # The patch replaces all conditions, and must not drop one that another client has added meanwhile.
             patch = {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "status": wanted}
-            self._take_answer(await self._client.patch("Node", self._name, patch, subresource="status"))
+            write = self._client.patch("Node", self._name, patch, subresource="status")
+            self._take_answer(await (write if views.node_ready(node) else self._carry_out(_ready_again(node), write)))
             # Nodes that have changed together shall not report together ever after.
             intervals = HEARTBEAT * host.rng.uniform(0.5, 1.5) if has_changed or not self._report_due else HEARTBEAT
             self._report_due = host.clock.monotonic() + intervals * context.config.timing.node_status_update
         self._announced.clear()
+
+    async def _carry_out(self, decision: Decision, write: Awaitable[Object]) -> Object:
+        """Records the decision with the write's revision. Of the attempts without an answer only the first counts."""
+        try:
+            node = await write
+        except StatusError as error:
+            if not error.definite and decision != self._unanswered:
+                self._unanswered = decision
+                record(self._context.host, decision._replace(revision=-1))
+            raise
+        record(self._context.host, decision._replace(revision=meta.revision_of(node)))
+        return node
 
     def _wanted(self, node: Object) -> Object:
         machine = Machine(self._boot_id, self._context.runtime.images())
@@ -151,3 +169,8 @@ class NodeAgent:
 
     def _emit(self, event: NodeEvent) -> None:
         self._context.client.event(self._context.node, event.type, event.reason, event.message)
+
+
+def _ready_again(node: Object) -> Decision:
+    marked = saw("Node", node, "created", "ready")
+    return Decision(marked.subject, "node-ready", {}, (marked,))

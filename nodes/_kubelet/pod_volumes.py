@@ -17,6 +17,7 @@ from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, single_node
 from cluster._kubernetes.api.service_account import TOKEN_VOLUME_PREFIX
 from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.decision_log import DecisionLog
 from nodes._kubelet.environment import MissingReference, TokenRequest, references, token_requests
 from nodes._kubelet.observed_state import Object, PodFacts, PodFailure
 from nodes._kubelet.pod_timers import sleep_until_tick
@@ -36,6 +37,7 @@ class MountingPod(Protocol):
     uid: str
     pod: Object
     facts: PodFacts
+    log: DecisionLog
 
     def schedule_sync(self) -> None: ...
 
@@ -48,6 +50,8 @@ class PodVolumes:
         self._worker = worker
         self.mounted: dict[str, Volume] = {}
         self.first_attempt = False
+        self.problem = ""
+        """Why the first of its volumes is not mounted yet."""
         self._persistent: dict[str, Object] = {}
         self._tokens: dict[TokenRequest, Token] = {}
         self._reported: dict[str, float] = {}
@@ -98,6 +102,7 @@ class PodVolumes:
         while True:
             outdated.clear()
             problems, unattached = await self._set_up_all()
+            self._note_problem(problems, unattached)
             if unattached and clock.monotonic() >= patience:
                 patience = clock.monotonic() + timing.volume_wait
                 problems.append(
@@ -124,6 +129,12 @@ class PodVolumes:
             else:
                 await context.disks.wait_reported(worker.uid)
                 await context.disks.wait_attached([self._persistent[name] for name in unattached], timing.volume_wait)
+
+    def _note_problem(self, problems: list[str], unattached: list[str]) -> None:
+        worker = self._worker
+        self.problem = next(iter(problems or [f"{name} is not attached to the node" for name in unattached]), "")
+        if self.problem and not worker.facts.mounted:
+            worker.log.note_wait(worker.log.decide.volume_wait(self.problem))
 
     def _unmounted(self) -> list[str]:
         return [v["name"] for v in mounted_volumes(self._worker.pod) if v["name"] not in self.mounted]

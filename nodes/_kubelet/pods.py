@@ -70,6 +70,7 @@ class PodManager:
     def follow_rules(self) -> None:
         """The faults in force have changed."""
         for worker in self._workers.values():
+            worker.log.follow_rules()
             worker.idling.follow_rules()
 
     async def remove_orphans(self) -> None:

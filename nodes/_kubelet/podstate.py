@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from cluster._base.backoff import Backoff
@@ -81,6 +81,8 @@ class StopContainer:
     container: str
     by: float
     message: str
+    cause: str = field(default="end", compare=False)
+    """The pod's "end", a failed "liveness" or "startup" probe or "hook", a "resize", a "fault" or "restart-all"."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +91,7 @@ class ReportBackoff:
 
     container: str
     message: str
+    seconds: float = field(default=0.0, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -270,7 +273,8 @@ class _Computation:
             self.actions.append(RestartAll(stopped=not live))
         for name, facts in live.items():
             if facts.phase == "running" and self.now.mono < facts.stop_by:
-                self.actions.append(StopContainer(name, self.now.mono, f"Stopping container {name} to restart all"))
+                why = f"Stopping container {name} to restart all"
+                self.actions.append(StopContainer(name, self.now.mono, why, "restart-all"))
 
     # ── running ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -311,13 +315,13 @@ class _Computation:
                 own = (container.get(f"{facts.health.why}Probe") or {}).get("terminationGracePeriodSeconds")
                 grace = float(own or (self.pod.get("spec") or {}).get("terminationGracePeriodSeconds") or 0)
                 why = f"Container {name} failed {facts.health.why} probe, will be restarted"
-                self.actions.append(StopContainer(name, self.now.mono + grace, why))
+                self.actions.append(StopContainer(name, self.now.mono + grace, why, facts.health.why))
             elif self.facts.resized.get(name) == facts.attempt and facts.stop_by == NEVER:
                 why = f"Container {name} resize requires restart"
-                self.actions.append(StopContainer(name, self.now.mono + grace_seconds(self.pod), why))
+                self.actions.append(StopContainer(name, self.now.mono + grace_seconds(self.pod), why, "resize"))
             elif self.facts.outdated.get(name) == facts.attempt and facts.stop_by == NEVER:
                 why = f"Container {name} is replaced because of a fault"
-                self.actions.append(StopContainer(name, self.now.mono + grace_seconds(self.pod), why))
+                self.actions.append(StopContainer(name, self.now.mono + grace_seconds(self.pod), why, "fault"))
             return
         if facts.phase == "starting" or not self.facts.mounted or self._has_finished(container):
             return
@@ -399,7 +403,7 @@ class _Computation:
         where = f"{meta.name_of(self.pod)}_{meta.namespace_of(self.pod)}({meta.uid_of(self.pod)})"
         message = f"back-off {wait:g}s restarting failed container={name} pod={where}"
         self.waiting[name] = Waiting("CrashLoopBackOff", message)
-        self.actions.append(ReportBackoff(name, f"Back-off restarting failed container {name} in pod {where}"))
+        self.actions.append(ReportBackoff(name, f"Back-off restarting failed container {name} in pod {where}", wait))
 
     def _phase(self, initialized: bool, verdict: PodFailure | None) -> str:
         if self.written in TERMINAL:

@@ -13,6 +13,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.client.sharing import share_parts
 from nodes._kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
 from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.decision_log import DecisionLog
 from nodes._kubelet.idling import Idling
 from nodes._kubelet.observed_state import NEVER, Instant, Object, PodFacts, key_of, recover_facts
 from nodes._kubelet.pod_fields import EVENT_REASON, event_message, not_applied
@@ -57,7 +58,8 @@ class PodWorker:
         self._on_removed = removed
         self.facts: PodFacts = recover_facts(pod, found, context.instant())
         self._status: Object = {}
-        self._status_manager = StatusManager(context, pod, lambda: not self.facts.removed)
+        self.log = DecisionLog(context.host, self)
+        self._status_manager = StatusManager(context, pod, lambda: not self.facts.removed, self.log)
         self._probers: dict[str, Prober] = {}
         self._timers: PodTimers | None = None
         if context.config.timing.pleg_relist:
@@ -167,6 +169,9 @@ class PodWorker:
             self.facts = replace(self.facts, rejected=verdict)
             self._context.host.mark("pod-rejected")
             self._context.emit(self.pod, "Warning", verdict.reason, verdict.message)
+        self.log.note(self.log.decide.admission())
+        for decision in self.log.decide.unseen_ends():
+            self.log.note(decision)
         # The address of a lost sandbox stays taken until the pod has a new one, since Services may still lead there.
         ip = self.facts.ip or status.get("podIP")
         if ip and not self._host_network() and not self._context.pool.restore(self.uid, ip):
@@ -189,6 +194,7 @@ class PodWorker:
             self._carry_out(action)
         self._update_probers()
         self._publish(pod, outcome)
+        self.log.note_wait(self.log.decide.wait(outcome, self._volumes.problem))
         retry = self._context.config.timing.pod_sync if self._resizer.deferred else NEVER
         self._schedule_wake(min(outcome.wake_at - now.mono, retry))
 
@@ -265,6 +271,7 @@ class PodWorker:
         if isinstance(action, StartContainer):
             facts = self.facts.of(action.container).with_start_ordered(action.streak)
             self.facts = self.facts.put(action.container, facts)
+            self.log.begin_incarnation(action.container)
             self._context.spawn(self._start(action.container, action.attempt))
         elif isinstance(action, StopContainer):
             self._order_stop(action)
@@ -300,6 +307,7 @@ class PodWorker:
             )
             self.schedule_sync()
             return
+        self.log.note(self.log.decide.start(name))
         has_hook = bool((container.get("lifecycle") or {}).get("postStart"))
         if self._timers is not None and not (has_hook and started.state == "running"):
             await asyncio.sleep(self._timers.until_relist())
@@ -333,7 +341,7 @@ class PodWorker:
         if why and self.facts.of(name).stop_by == NEVER:
             self._context.emit(self.pod, "Warning", "FailedPostStartHook", f"PostStartHook failed: {why}")
             by = self._context.host.clock.monotonic() + grace_seconds(self.pod)
-            self._order_stop(StopContainer(name, by, f"Container {name} failed its postStart hook"))
+            self._order_stop(StopContainer(name, by, f"Container {name} failed its postStart hook", "hook"))
         elif self._timers is not None:
             await asyncio.sleep(self._timers.until_relist())
         self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=False))
@@ -355,6 +363,8 @@ class PodWorker:
                 container, self._context.host.clock.monotonic()
             )
         self.facts = self.facts.put(name, facts)
+        if facts.phase == "exited":
+            self.log.note(self.log.decide.end(name))
         self._stopper.notify(name)
         self.schedule_sync()
 
@@ -363,6 +373,8 @@ class PodWorker:
         self.facts = self.facts.put(stop.container, replace(facts, stop_by=stop.by))
         if self._stopper.stop(stop.container, facts.attempt):
             self._context.emit(self.pod, "Normal", "Killing", stop.message)
+            if self.facts.ending_since == NEVER:  # else the pod's wait says it for all containers
+                self.log.note(self.log.decide.stop(stop))
             hook = ((self.container(stop.container) or {}).get("lifecycle") or {}).get("preStop") or {}
             self._note_sleep(stop.container, hook, stop.by - self._context.host.clock.monotonic())
 
@@ -382,13 +394,16 @@ class PodWorker:
             await asyncio.sleep(poll)
         while finish.delete and not self.facts.removed:
             try:
-                await self._context.client.delete(
+                deleted = await self._context.client.delete(
                     "Pod", meta.name_of(self.pod), meta.namespace_of(self.pod), uid=self.uid, grace=0
                 )
+                self.log.note_write(self.log.decide.removal(), meta.revision_of(deleted))
                 break
             except StatusError as error:
                 if error.reason in ("NotFound", "Conflict"):
                     break
+                if not error.definite:
+                    self.log.note_write(self.log.decide.removal(), -1)
                 await asyncio.sleep(self._context.host.rng.uniform(0.1, 1.0))
         if self.facts.removed:
             self._on_removed(self.uid)

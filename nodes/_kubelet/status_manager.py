@@ -16,6 +16,7 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.client.workload import deferral
 from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.decision_log import DecisionLog
 from nodes._kubelet.observed_state import RESTARTING_CONDITION, Object
 from nodes._kubelet.pod_timers import next_tick
 from nodes._kubelet.podstate import TERMINAL
@@ -39,11 +40,14 @@ _SUPPLIED_CONDITIONS = (*OWN_CONDITIONS, "PodScheduled")
 class StatusManager:
     """Writes only the newest status, and only if the apiserver has another one."""
 
-    def __init__(self, context: KubeletContext, pod: Object, wanted: Callable[[], bool]) -> None:
+    def __init__(
+        self, context: KubeletContext, pod: Object, wanted: Callable[[], bool], log: DecisionLog | None = None
+    ) -> None:
         """`wanted`: whether the pod still exists."""
         self._context = context
         self._namespace, self._name, self._uid = meta.namespace_of(pod), meta.name_of(pod), meta.uid_of(pod)
         self._wanted = wanted
+        self._log = log
         self._status: Object = {}
         self._written: Mapping[str, Any] = pod.get("status") or {}
         self._revision = meta.revision_of(pod)
@@ -127,9 +131,13 @@ class StatusManager:
         status = _merged(self._status, self._written)
         # Without the version, a kubelet that was cut off would erase the conditions that it has not seen yet.
         patch = {"metadata": {"uid": self._uid, "resourceVersion": str(revision)}, "status": status}
+        log = self._log
+        decision = log and log.decide.report(self._written, status, revision)
         try:
             answer = await client.patch("Pod", self._name, patch, namespace=self._namespace, subresource="status")
         except StatusError as error:
+            if log and decision and not error.definite:
+                log.note_write(decision, -1)
             if error.reason != "Conflict":
                 raise
             if self._revision != revision:  # the watch has brought it meanwhile
@@ -140,6 +148,8 @@ class StatusManager:
             if self._revision == revision:
                 self._take(pod)
             return
+        if log and decision:
+            log.note_write(decision, meta.revision_of(answer))
         if meta.revision_of(answer) >= self._revision:
             self._revision = meta.revision_of(answer)
             self._written = status

@@ -19,10 +19,12 @@ from cluster._kubernetes.api import meta, network_policy, views
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
+from cluster._world.decisions.values import record
 from cluster._world.host import Host
 from cluster._world.member_host import cluster_of_host
 from cluster._world.rpc import Request, Rpc
 from nodes._proxy.balance import MODES, EndpointBalancer
+from nodes._proxy.decisions import routed
 from nodes._proxy.health import HealthServers
 from nodes.proxy.table import Changes, ServiceTable
 
@@ -177,13 +179,20 @@ class Proxy:
             self._close()
 
     def service_changed(self, old: Object | None, new: Object | None) -> None:
-        self._on_changes(self.table.service(old, new))
+        changes = self.table.service(old, new)
+        self._record(changes, "Service", new or old or {})
+        self._on_changes(changes)
 
     def slice_changed(self, old: Object | None, new: Object | None) -> None:
         changes = self.table.slice(old, new)
         if not all(changes.ready.values()):
             self._host.mark("service-without-endpoints")
+        self._record(changes, "EndpointSlice", new or old or {})
         self._on_changes(changes)
+
+    def _record(self, changes: Changes, kind: str, changed: Object) -> None:
+        for service, ready in changes.ready.items():
+            record(self._host, routed(service, len(ready), kind, meta.key_of(changed), meta.revision_of(changed)))
 
     def _on_changes(self, changes: Changes) -> None:
         for service, ready in changes.ready.items():

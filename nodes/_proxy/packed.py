@@ -13,12 +13,14 @@ from cluster._kubernetes.api.meta import revision_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.reflector import Reflector
 from cluster._world.api_faults import matches
+from cluster._world.decisions.values import record
 from cluster._world.faults import ApiFault
 from cluster._world.host import Host
 from cluster._world.proc.pack.guest import GuestLinks
 from cluster._world.rpc import Rpc
 from cluster._world.stream import CLOSE, PING
 from nodes._proxy.component import Config
+from nodes._proxy.decisions import routed
 from nodes._proxy.ready_table import KINDS, ReadyTable
 
 __all__ = ["Config", "run"]
@@ -152,8 +154,13 @@ class _Proxy:
         """Returns whether anything has changed."""
         recorded, self._recorded = self._recorded, {}
         changed = [service for service, before in recorded.items() if self._table.ready(service) != before]
+        # All followers of the shared table decide alike, so the first of them gives the reason for hundreds.
+        gives_reasons = self._table is not self._shared.table or self is next(iter(self._shared.followers))
         for service in changed:
-            self._host.note("endpoints", {"service": service, "ready": self._table.ready(service)})
+            ready = self._table.ready(service)
+            self._host.note("endpoints", {"service": service, "ready": ready})
+            if gives_reasons:
+                record(self._host, routed(service, len(ready), *self._table.newest_source(service)))
         return bool(changed)
 
 

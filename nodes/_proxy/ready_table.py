@@ -48,6 +48,14 @@ class ReadyTable:
     def ready(self, service: str) -> list[str]:
         return self._services.get(service, _ABSENT).ready
 
+    def newest_source(self, service: str) -> tuple[str, str, int]:
+        """Returns the kind, key and revision of a Service's latest slice, or of the Service itself if it has none."""
+        slices = self._services.get(service, _ABSENT).slices
+        if not slices:
+            return SERVICE, service, self.revisions[SERVICE]
+        key = max(slices, key=lambda key: slices[key][0])
+        return SLICE, key, slices[key][0]
+
     def services(self) -> Iterable[str]:
         return self._services
 

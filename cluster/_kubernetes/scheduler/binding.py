@@ -10,6 +10,7 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._world.decisions.values import Decision, record
 
 
 class Binder:
@@ -17,19 +18,27 @@ class Binder:
         self._client = client
         self._timing = timing
 
-    async def bind(self, pod: PodInfo, node: str) -> Object | None:
+    async def bind(self, pod: PodInfo, node: str, decision: Decision | None = None) -> Object | None:
         """The pod once it is bound, None if it was not. After an indefinite failure the pod itself says which."""
         namespace, name = meta.split_key(pod.key)
         try:
-            return await self._client.bind(namespace, name, node, pod.uid)
+            bound = await self._client.bind(namespace, name, node, pod.uid)
         except StatusError as error:
             self._client.rpc.host.mark("binding-refused" if error.definite else "binding-in-doubt")
             if error.definite:
                 return None
+        else:
+            self._record(decision, meta.revision_of(bound))
+            return bound
+        self._record(decision, -1)
         found = await self._look(namespace, name)
         # A binding that is still under way will find the pod as it then is: bound elsewhere, or by us again.
         same = found is not None and meta.uid_of(found) == pod.uid and views.pod_node(found) == node
         return found if same else None
+
+    def _record(self, decision: Decision | None, revision: int) -> None:
+        if decision is not None:
+            record(self._client.rpc.host, decision._replace(revision=revision))
 
     async def _look(self, namespace: str, name: str) -> Object | None:
         """The pod as it is now, None if it is gone; asks until an apiserver answers."""

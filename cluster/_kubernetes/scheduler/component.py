@@ -23,8 +23,9 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.election import lead
 from cluster._kubernetes.client.informer import Informer, InformerSet
 from cluster._kubernetes.client.workload import TimeSlice
+from cluster._kubernetes.scheduler import decisions
 from cluster._kubernetes.scheduler.binding import Binder
-from cluster._kubernetes.scheduler.cycle import SchedulingCycle, kinds_needed
+from cluster._kubernetes.scheduler.cycle import ScheduleResult, SchedulingCycle, kinds_needed
 from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.scheduler.pod_writes import PodWrites
 from cluster._kubernetes.scheduler.preemption import Candidate
@@ -33,6 +34,7 @@ from cluster._kubernetes.scheduler.reservations import VolumePlan
 from cluster._kubernetes.scheduler.scores import STRATEGIES, as_profile
 from cluster._kubernetes.scheduler.snapshot import Snapshot, is_resized
 from cluster._kubernetes.scheduler.volume_binding import VolumeBinder
+from cluster._world.decisions.values import Decision, record
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
 
@@ -189,6 +191,8 @@ class LeaderSession:
         """Waiting pods that another pod's arrival may help: with pod affinity or a spread."""
         self._preempting: dict[str, bool] = {}
         """Pods whose victims are being deleted, and whether their turn came meanwhile."""
+        self._recorded_waits: dict[str, tuple[str, str, Mapping[str, Any]]] = {}
+        """The uid of each waiting pod, with the rule and the facts that were last recorded for it."""
 
     async def _load(self) -> None:
         for kind, changed in (("Node", self.node_changed), ("Pod", self.pod_changed)):
@@ -200,7 +204,7 @@ class LeaderSession:
     async def run(self) -> None:
         await self._load()
         async with asyncio.TaskGroup() as group:
-            decisions = 0
+            decided = 0
             while True:
                 key = self._queue.pop(self._loop.time())
                 if key is None:
@@ -212,8 +216,8 @@ class LeaderSession:
                     self._slots.release()
                 else:
                     group.create_task(self._run_errand(errand))
-                decisions += 1
-                if self._deciding.is_over() or decisions % YIELD_EVERY == 0:
+                decided += 1
+                if self._deciding.is_over() or decided % YIELD_EVERY == 0:
                     await asyncio.sleep(0)
 
     async def _idle(self) -> None:
@@ -248,12 +252,15 @@ class LeaderSession:
         self.snapshot.set_pod(new)
         if views.pod_node(new):
             self._forget_waiting(key)
+            self._recorded_waits.pop(key, None)
             if views.pod_terminal(new) or resized:
                 self.cluster_changed()
             elif newly_bound:
                 self._pod_placed()
         elif not self._needs_scheduling(new):
             self._forget_waiting(key)
+            if new["spec"].get("schedulingGates") and scheduler_name(new) in self._cycles:
+                self._record_wait(new, decisions.gated(new))
         elif not self.snapshot.is_assumed(key, meta.uid_of(new)):
             priority = int(new["spec"].get("priority") or 0)
             withdrawn = self._note_nomination(old, new)
@@ -277,7 +284,14 @@ class LeaderSession:
         self._waiting_for_pods.pop(key, None)
         self.snapshot.drop_nomination(key)
 
+    def _record_wait(self, pod: Object, wait: Decision) -> None:
+        key, said = meta.key_of(pod), (meta.uid_of(pod), wait.rule, wait.facts)
+        if self._recorded_waits.get(key) != said:
+            self._recorded_waits[key] = said
+            record(self.host, wait)
+
     def _pod_gone(self, key: str) -> None:
+        self._recorded_waits.pop(key, None)
         nominated = self.snapshot.nominated_node(key)
         self._forget_waiting(key)
         if self.snapshot.placed(key) is not None or nominated:
@@ -330,15 +344,18 @@ class LeaderSession:
             self.snapshot.drop_nomination(key)
             self._pod_placed()
             if decision.volumes is None:
-                return self._bind(info, pod, decision.node)
+                return self._bind(info, pod, decision)
             self.snapshot.reservations.plans[key] = decision.node, decision.volumes
-            return self._bind_with_volumes(info, pod, decision.node, decision.volumes)
+            self._record_wait(pod, decisions.awaits_claims(pod, decision.node))
+            return self._bind_with_volumes(info, pod, decision, decision.volumes)
         self._queue.add_unschedulable(key, self._loop.time())
         if _depends_on_other_pods(pod):
             self._waiting_for_pods[key] = None
         self.host.mark("pod-unschedulable")
         self.client.event(pod, "Warning", "FailedScheduling", decision.message, source=scheduler_name(pod))
         preemption = decision.preemption
+        if preemption is None or not preemption.waiting or key not in self._recorded_waits:
+            self._record_wait(pod, decisions.unschedulable(info, decision, self.snapshot.nodes))
         if preemption is not None and preemption.candidate is not None:
             self.snapshot.nominate(info, preemption.candidate.node)
             self._preempting[key] = False
@@ -373,16 +390,16 @@ class LeaderSession:
         finally:
             self._slots.release()
 
-    async def _bind_with_volumes(self, info: PodInfo, pod: Object, node: str, plan: VolumePlan) -> None:
+    async def _bind_with_volumes(self, info: PodInfo, pod: Object, result: ScheduleResult, plan: VolumePlan) -> None:
         """Others go on meanwhile: a volume may take minutes."""
         self._slots.release()
         try:
-            failure = await self._volumes.bind(info, node, plan)
+            failure = await self._volumes.bind(info, result.node, plan)
         finally:
             self.snapshot.reservations.drop(info.key, plan)
             await self._slots.acquire()
         if not failure:
-            await self._bind(info, pod, node)
+            await self._bind(info, pod, result)
             return
         message = f'running PreBind plugin "VolumeBinding": binding volumes: {failure}'
         self._undo(info)
@@ -391,14 +408,14 @@ class LeaderSession:
             self.client.event(pod, "Warning", "FailedScheduling", message, source=scheduler_name(pod))
             await self._writes.unschedulable(current, message, reason="SchedulerError")
 
-    async def _bind(self, info: PodInfo, pod: Object, node: str) -> None:
+    async def _bind(self, info: PodInfo, pod: Object, result: ScheduleResult) -> None:
         """Bind, or undo what was assumed."""
-        bound = await self._binder.bind(info, node)
+        self._recorded_waits.pop(info.key, None)
+        bound = await self._binder.bind(info, result.node, decisions.bound(pod, result))
         if bound is None:
             self._undo(info)
             return
-        self.host.note("bound", {"pod": info.key, "node": node})
-        why = f"Successfully assigned {info.key} to {node}"
+        why = f"Successfully assigned {info.key} to {result.node}"
         self.client.event(pod, "Normal", "Scheduled", why, source=scheduler_name(pod))
         self._cache.record_write(bound)
         current = self._cache.get("Pod", *meta.split_key(info.key))

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from random import Random
 
 from cluster._kubernetes.api.scheduling.profiles import Profile
@@ -30,6 +30,9 @@ class ScheduleResult:
     feasible_nodes: int = 0
     preemption: Preemption | None = None
     volumes: VolumePlan | None = None
+    rejected: Mapping[str, Reasons] = field(default_factory=dict, compare=False)
+    """If the pod fits nowhere, this has the reasons against each node, and `check` the filters that gave them."""
+    check: PodFilters | None = field(default=None, compare=False)
 
 
 class SchedulingCycle:
@@ -53,7 +56,7 @@ class SchedulingCycle:
             message = f"0/{count} nodes are available: {check.blocked}."
             if self._profile.preemption:
                 message += f" preemption: {fit_error(count, {NOT_HELPFUL: count})}"
-            return ScheduleResult("", message)
+            return ScheduleResult("", message, check=check)
         nominated = snapshot.nodes.get(snapshot.nominated_node(pod.key))
         if nominated is not None and not check(nominated):
             return self._chosen(nominated, 1, check)
@@ -62,7 +65,7 @@ class SchedulingCycle:
         named = [snapshot.nodes[name] for name in only or () if name in snapshot.nodes]
         fitting = [node for node in named if not check(node)] or self._find_feasible_nodes(pod, check, rejected)
         if not fitting:
-            return self._make_room(pod, rejected)
+            return replace(self._make_room(pod, rejected), rejected=rejected, check=check)
         if len(fitting) == 1:
             return self._chosen(fitting[0], 1, check)
         totals = scores.score_nodes(pod, fitting, snapshot, self._profile)

@@ -10,8 +10,10 @@ from cluster._kubernetes.api.policy import disruption
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.client.cache import Cache
 from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.scheduler import decisions
 from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.scheduler.preemption import BY_SCHEDULER
+from cluster._world.decisions.values import record
 from cluster._world.host import Host
 
 
@@ -52,14 +54,18 @@ class PodWrites:
         if not await self._patch(pod, {"conditions": mark}):
             return False
         namespace, name = meta.split_key(victim.key)
+        decision = decisions.preempted(pod, preemptor, node)
         try:
-            self._cache.record_delete(await self._client.delete("Pod", name, namespace, uid=victim.uid))
+            deleted = await self._client.delete("Pod", name, namespace, uid=victim.uid)
         except StatusError as error:
             if error.reason in ("NotFound", "Conflict"):
                 return True
+            if not error.definite:
+                record(self._host, decision._replace(revision=-1))
             self._host.note("preemption-failed", {"pod": victim.key, "error": str(error)})
             return False
-        self._host.note("preempted", {"pod": victim.key, "by": meta.key_of(preemptor), "node": node})
+        self._cache.record_delete(deleted)
+        record(self._host, decision._replace(revision=meta.revision_of(deleted)))
         self._host.mark("pod-preempted")
         about = f"Preempted by pod {meta.uid_of(preemptor)} on node {node}"
         self._client.event(pod, "Normal", "Preempted", about, source=profile)

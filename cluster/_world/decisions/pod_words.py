@@ -5,4 +5,111 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-SENTENCES: Mapping[str, str | Callable[[Mapping[str, Any]], str]] = {}
+Facts = Mapping[str, Any]
+
+_CLOSED = {
+    "": "{node} is cordoned",
+    "node.kubernetes.io/unreachable": "{node} is unreachable",
+    "node.kubernetes.io/not-ready": "{node} is not ready",
+}
+_STOPS = {
+    "liveness": "stopped {it}, whose liveness probe had failed",
+    "startup": "stopped {it}, whose startup probe had failed",
+    "hook": "stopped {it}, whose postStart hook had failed",
+    "resize": "stopped {it} to give it its new resources",
+    "fault": "stopped {it}, whose image a fault had changed",
+    "restart-all": "stopped {it} to restart all containers of the pod",
+    "end": "stopped {it}, since the pod's work was done",
+}
+
+
+def _bound(facts: Facts) -> str:
+    if facts["nodes"] > 1:
+        return "chose {node} for {name}, the best of {nodes} nodes".format_map(facts)
+    return "chose {node} for {name}, the only candidate".format_map(facts)
+
+
+def _unschedulable(facts: Facts) -> str:
+    reasons = [
+        _CLOSED.get(taint, "{node} has the taint {taint}").format(node=node, taint=taint)
+        for node, taint in facts["closed"].items()
+    ]
+    reasons += [f"{count} {reason}" for reason, count in facts["others"].items()]
+    return f"finds no node for {facts['name']}: {', '.join(reasons) or 'there is no candidate'}"
+
+
+def _gated(facts: Facts) -> str:
+    return f"does not place {facts['name']} until its scheduling gates are removed: {', '.join(facts['gates'])}"
+
+
+def _awaits_claims(facts: Facts) -> str:
+    return f"holds {facts['node']} for {facts['name']} until its claims are bound: {', '.join(facts['claims'])}"
+
+
+def _with_container(words: str, facts: Facts) -> str:
+    """Fills in `it`, which is the pod if it has no other container."""
+    it = facts["name"] if facts["alone"] else f"container {facts['container']} of {facts['name']}"
+    return words.format(it=it, **facts)
+
+
+def _container(words: str) -> Callable[[Facts], str]:
+    return lambda facts: _with_container(words, facts)
+
+
+def _exited(facts: Facts) -> str:
+    if facts["reason"] == "OOMKilled":
+        return _with_container("saw {it} killed for exceeding its memory limit", facts)
+    return _with_container("saw {it} exit with code {code}", facts)
+
+
+def _ended(facts: Facts) -> str:
+    words = "declared {name} {phase} with the reason {reason}" if facts["reason"] else "declared {name} {phase}"
+    return words.format_map(facts)
+
+
+def _routed(facts: Facts) -> str:
+    if facts["endpoints"] == 0:
+        return "was left without a ready endpoint for Service {name}".format_map(facts)
+    if facts["endpoints"] == 1:
+        return "routed Service {name} to 1 ready endpoint".format_map(facts)
+    return "routed Service {name} to {endpoints} ready endpoints".format_map(facts)
+
+
+SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
+    # the scheduler
+    "pod-bound": _bound,
+    "pod-preempted": "preempted {name} to make room on {node} for {by}",
+    "pod-unschedulable": _unschedulable,
+    "pod-blocked": "cannot place {name}: {message}",
+    "pod-gated": _gated,
+    "pod-awaits-claims": _awaits_claims,
+    "pod-awaits-room": "holds {node} for {name} until the preempted pods are gone",
+    # the kubelet
+    "node-registered": "registered the node {name}",
+    "node-ready": "declared {name} Ready again",
+    "pod-admitted": "admitted {name}",
+    "pod-rejected": "rejected {name} with the reason {reason}",
+    "container-started": _container("started {it}"),
+    "container-restarted": _container("started {it} again (restart {attempt})"),
+    "container-stopped": lambda facts: _with_container(_STOPS[facts["cause"]], facts),
+    "container-exited": _exited,
+    "container-lost": _container("found that {it} had ended while the machine was off"),
+    "pod-ready": "declared {name} ready",
+    "pod-ready-again": "declared {name} ready, since its containers still were",
+    "pod-not-ready": "declared {name} not ready",
+    "pod-probe-failed": _container("declared {it} not ready, since its readiness probe had failed"),
+    "pod-ended": _ended,
+    "pod-removed": "confirmed that {name} had stopped, so that it could be removed",
+    "pod-stopping": "is stopping {name}, and waits up to {grace:g} s for its containers to exit",
+    "pod-awaits-volume": "waits for a volume of {name}: {message}",
+    "pod-awaits-address": "has no free address for {name}",
+    "pod-awaits-image": "cannot pull the image {image} for {name}",
+    "pod-awaits-init": "waits for the init container {container} of {name} to finish",
+    "pod-awaits-hook": _container("waits for the postStart hook of {it}"),
+    "pod-awaits-probe": _container("waits for {it} to pass its {probe} probe"),
+    "container-backoff": _container("waits {seconds:g} s before it starts {it} again (CrashLoopBackOff)"),
+    "container-kept-down": _container("cannot start {it}, which a fault keeps down"),
+    "container-cannot-start": _container("cannot start {it}: {message}"),
+    # kube-proxy
+    "service-routed": _routed,
+}

@@ -162,10 +162,10 @@ def status_by_name(patch: Patch) -> None:
             answer: Object = await self._client.patch(kind, name, {"status": body["status"]}, **options)
             return answer
 
-    def init(manager: StatusManager, kit: Any, pod: Object, wanted: Any) -> None:
+    def init(manager: StatusManager, kit: Any, *others: Any) -> None:
         careless = copy(kit)
         careless.client = ByName(kit.client)
-        right(manager, careless, pod, wanted)
+        right(manager, careless, *others)
 
     patch.setattr(StatusManager, "__init__", init)
 

@@ -83,8 +83,10 @@ class StudentCycle(SchedulingCycle):
                 text = f"{student.title} has chosen the node without regard to {wishes}"
                 self._client.event(obj, "Warning", "NotInLab", text, source="default-scheduler")
             return self._chosen(nodes[name], 1, check)
-        counts = Counter(reason for name in nodes for reason in outside.get(name) or in_lab[name][:1])
-        return ScheduleResult("", f"{fit_error(len(nodes), counts)} {student.title} preempts no pods.")
+        rejected = {name: outside.get(name) or tuple(in_lab[name][:1]) for name in nodes}
+        counts = Counter(reason for reasons in rejected.values() for reason in reasons)
+        message = f"{fit_error(len(nodes), counts)} {student.title} preempts no pods."
+        return ScheduleResult("", message, rejected=rejected, check=check)
 
 
 def _preferences(pod: Object) -> Iterator[str]:
