@@ -113,6 +113,8 @@ class Ask:
 
     requests: tuple[Callable[[Client], Awaitable[Object]], ...]
     then: Callable[[Sequence[Object | StatusError]], Sequence[Action]]
+    decision: Decision | None = field(default=None, compare=False, repr=False, kw_only=True)
+    """The reason for the first request, if that is a write."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,8 +136,8 @@ class Plan:
     _counted: int = field(default=0, compare=False, repr=False)
     """The number of objects that the reconciler took from counts, without reading them. The pause of a paced controller
     grows with them too, because it also limits how often the status of a large set is written."""
-    waits: tuple[Decision, ...] = field(default=(), compare=False, repr=False, kw_only=True)
-    """All that the key waits for now. A wait that the next plan lacks has ended."""
+    waits: tuple[Decision, ...] | None = field(default=(), compare=False, repr=False, kw_only=True)
+    """All that the key waits for now. A wait that the next plan lacks has ended. None keeps them as they are."""
 
 
 DONE = Plan()

@@ -29,7 +29,9 @@ from cluster._kubernetes.api.core.volume_views import (
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.persistentvolume import guarded_patch
+from cluster._kubernetes.controllers.reasons import awaited, decided, seen, subject_at, waiting
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Decision
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Recount, Verify
 
 ATTACHMENT, CLAIM, VOLUME = "VolumeAttachment", "PersistentVolumeClaim", "PersistentVolume"
@@ -77,6 +79,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         others = [other for other in attachments if other != node]
         if node not in attachments and others and single_node(volume):
             _refuse(plan, key, pods, [p for o in others for p in users.get(o, ())], ctx.memory)
+            plan.waits += _await_volume(pods, attachments[others[0]], users.get(others[0], []))
             continue
         attachments[node] = _attach(plan, view, (volume, name, node), attachments.get(node), pods)
     return plan.build()
@@ -130,6 +133,10 @@ def _may_detach(plan: PlanBuilder, view: View, place: tuple[Object | None, str, 
     left = since + ctx.timing.force_detach - ctx.monotonic
     if left > 0:
         plan.requeue_in(left)
+        if node is not None and not views.node_ready(node):
+            subject = subject_at(ATTACHMENT, "", _attachment_name(name, node_name))
+            facts = {"node": node_name, "seconds": ctx.timing.force_detach}
+            plan.waits.append(Decision(subject, "detach-awaits-unmount", facts, (seen(node, "ready"),), waits=True))
         return False
     return node is None or not views.node_ready(node)
 
@@ -138,7 +145,12 @@ def _detach(plan: PlanBuilder, node: Object | None, attachment: Object, name: st
     if node is not None:
         # Also if nothing changes: this write fails if the kubelet has begun to use the volume.
         plan.add(_take_from(node, name))
-    plan.add(Delete(ATTACHMENT, "", meta.name_of(attachment), uid=meta.uid_of(attachment)))
+    delete = Delete(ATTACHMENT, "", meta.name_of(attachment), uid=meta.uid_of(attachment))
+    facts = {"volume": volume_of(attachment), "node": attachment["spec"]["nodeName"]}
+    if node is not None and name in volumes_in_use(node):
+        plan.add(decided(delete, "volume-detached-by-force", seen(node, "ready", "taints"), **facts))
+    else:
+        plan.add(decided(delete, "volume-detached", **facts))
 
 
 def _take_from(node: Object, name: str) -> Patch:
@@ -155,7 +167,8 @@ def _attach(
     if attachment is None:
         if single_node(volume):
             plan.add(_verify_free(volume, node_name))
-        plan.add(Create(wanted))
+        facts = {"volume": meta.name_of(volume), "node": node_name, "pod": meta.name_of(pods[0])}
+        plan.add(decided(Create(wanted), "volume-attached", seen(pods[0], "created", "bound"), **facts))
     if not (wanted.get("status") or {}).get("attached"):
         patch = {"status": {"attached": True}}
         plan.add(Patch(ATTACHMENT, "", meta.name_of(wanted), patch, "status"))
@@ -205,6 +218,11 @@ def new_attachment(volume: Object, node: str) -> Object:
 def _attachment_name(name: str, node: str) -> str:
     handle = name.partition("^")[2]
     return "csi-" + hashlib.sha256(f"{handle}{NETWORK_DRIVER}{node}".encode()).hexdigest()
+
+
+def _await_volume(pods: list[Object], attachment: Object, holders: list[Object]) -> list[Decision]:
+    removal = awaited(holders[0] if holders else attachment, "removed")
+    return [waiting(pod, "volume-attached-elsewhere", removal, node=attachment["spec"]["nodeName"]) for pod in pods]
 
 
 def _refuse(plan: PlanBuilder, volume: str, pods: list[Object], holders: list[Object], memory: Memory) -> None:

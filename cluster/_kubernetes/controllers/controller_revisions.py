@@ -11,6 +11,7 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers.controller_ref import claim_objects
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster._kubernetes.controllers.templates import same_template
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Create, Delete, Object, Patch
@@ -83,7 +84,9 @@ def sync_revisions(view: View, owner: Object) -> Revisions:
         if annotations := meta.annotations_of(owner):  # `rollout history` shows the change cause from here
             metadata["annotations"] = dict(annotations)
         kind = {"apiVersion": "apps/v1", "kind": "ControllerRevision"}
-        actions.append(Create({**kind, "metadata": metadata, "data": data, "revision": highest + 1}))
+        create = Create({**kind, "metadata": metadata, "data": data, "revision": highest + 1})
+        facts = {"owner": meta.name_of(owner), "number": highest + 1}
+        actions.append(decided(create, "revision-created", seen(owner, "created", "spec"), **facts))
     return Revisions(suffix, name, actions, existing, collision=taken)
 
 
@@ -99,10 +102,11 @@ def surplus_revisions(
     used = {meta.labels_of(pod).get(HASH) for pod in pods} | {revisions.hash, *keep}
     unused = [r for r in revisions.existing if used.isdisjoint((_hash_of(r), meta.name_of(r)))]
     unused.sort(key=lambda r: (int(r.get("revision", 0)), meta.name_of(r)))
-    return [
+    deletes = [
         Delete("ControllerRevision", meta.namespace_of(r), meta.name_of(r), uid=meta.uid_of(r))
         for r in unused[: max(0, len(unused) - limit)]
     ]
+    return [decided(each, "history-trimmed", seen(owner, "spec"), owner=meta.name_of(owner)) for each in deletes]
 
 
 # ── for `rollout` on the command line ────────────────────────────────────────────────────────────────────────────

@@ -16,7 +16,9 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.batch import cron
 from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.job import finished
+from cluster._kubernetes.controllers.reasons import decided, seen, subject_at, waiting
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Awaited
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, PlanBuilder, Update, Verify
 
 SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
@@ -70,7 +72,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     _note_missing(state, plan)
     if state.status != (cronjob.get("status") or {}):
         plan.add(_write_status(state))
-    plan.actions += [*state.events, *_delete(state, _surplus(state))]
+    plan.actions += [*state.events, *_delete(state, _surplus(state), "history-trimmed")]
     if not meta.deleting(cronjob):
         plan.actions += _start(state, plan)
     return plan.build()
@@ -141,10 +143,11 @@ def _surplus(state: _SyncState) -> list[Object]:
     return [job for job in found if not meta.deleting(job)]
 
 
-def _delete(state: _SyncState, jobs: Iterable[Object]) -> Iterator[Action]:
+def _delete(state: _SyncState, jobs: Iterable[Object], rule: str) -> Iterator[Action]:
     for job in jobs:
         namespace, name = meta.namespace_of(job), meta.name_of(job)
-        yield Delete("Job", namespace, name, uid=meta.uid_of(job), propagation="Background")
+        delete = Delete("Job", namespace, name, uid=meta.uid_of(job), propagation="Background")
+        yield decided(delete, rule, seen(state.cronjob, "created", "spec"), owner=meta.name_of(state.cronjob))
         yield state.emit("Normal", "SuccessfulDelete", f"Deleted job {name}")
 
 
@@ -159,6 +162,7 @@ def _start(state: _SyncState, plan: PlanBuilder) -> list[Action]:
         text = f'invalid timeZone: "{spec["timeZone"]}": unknown time zone {spec["timeZone"]}'
         return [state.emit("Warning", "UnknownTimeZone", text)]
     if spec.get("suspend"):
+        plan.waits.append(waiting(state.cronjob, "suspended", seen(state.cronjob, "created", "spec")))
         return []
     try:
         schedule = cron.parse(spec["schedule"])
@@ -175,11 +179,12 @@ def _start(state: _SyncState, plan: PlanBuilder) -> list[Action]:
         return []
     deadline = spec.get("startingDeadlineSeconds")
     if deadline is not None and due + deadline < now:
+        plan.waits.append(waiting(state.cronjob, "cron-missed", due=meta.timestamp(due), seconds=deadline))
         text = f"Missed scheduled time to start a job: {formatdate(due).replace('-0000', '+0000')}"
         return [state.emit("Warning", "MissSchedule", text)]
     first = since if deadline is None else max(since, now - deadline)
     warning = [_many_missed(state)] if _missed(schedule, first, now, zone) > MANY else []
-    return [*warning, *_replace_or_create(state, due, zone)]
+    return [*warning, *_replace_or_create(state, plan, due, zone)]
 
 
 def _missed(schedule: cron.Schedule, since: float, now: float, zone: tzinfo) -> float:
@@ -196,25 +201,29 @@ def _many_missed(state: _SyncState) -> Emit:
     return state.emit("Warning", "TooManyMissedTimes", text)
 
 
-def _replace_or_create(state: _SyncState, due: float, zone: tzinfo) -> Iterator[Action]:
+def _replace_or_create(state: _SyncState, plan: PlanBuilder, due: float, zone: tzinfo) -> Iterator[Action]:
     cronjob, policy = state.cronjob, state.cronjob["spec"].get("concurrencyPolicy")
     name = job_name(cronjob, due)
     if state.view.get("Job", meta.namespace_of(cronjob), name) is not None:
         return  # not of this CronJob, or the status would have its time
     if policy == "Forbid" and state.active:
+        running = str(state.active[0].get("name"))
+        end = Awaited(subject_at("Job", meta.namespace_of(cronjob), running), "ended")
+        plan.waits.append(waiting(cronjob, "cron-forbidden", end, job=running))
         text = "Not starting job because prior execution is running and concurrency policy is Forbid"
         yield state.emit("Normal", "JobAlreadyActive", text)
         return
     if policy == "Replace":
         active = [str(reference.get("uid")) for reference in state.active]
-        yield from _delete(state, [job for job in state.jobs if meta.uid_of(job) in active])
+        yield from _delete(state, [job for job in state.jobs if meta.uid_of(job) in active], "cron-job-replaced")
         if active:
             state.forget(active)
             yield _write_status(state)
     failure = state.ctx.failure
     if failure is not None and (failure.verb, failure.kind) == ("create", "Job") and failure.reason != "AlreadyExists":
         yield state.emit("Warning", "FailedCreate", f"Error creating job: {failure.message}")
-    yield Create(_new_job(cronjob, name, due, zone))
+    create = Create(_new_job(cronjob, name, due, zone))
+    yield decided(create, "cron-job-created", seen(cronjob, "created", "spec"), schedule=cronjob["spec"]["schedule"])
     yield state.emit("Normal", "SuccessfulCreate", f"Created job {name}")
 
 

@@ -21,8 +21,10 @@ from cluster._kubernetes.controllers.daemonset_pods import (
     survivor_order,
     target_node,
 )
+from cluster._kubernetes.controllers.reasons import awaited, counted, decided, missed, seen, until_available, waiting
 from cluster._kubernetes.controllers.replicaset import random_pod_name
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Decision, Trigger
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
 BURST = 250
@@ -78,6 +80,8 @@ class _SyncState:
     delete: list[Object] = field(default_factory=list)
     events: list[Emit] = field(default_factory=list)
     wait: list[float] = field(default_factory=list)
+    held: list[Decision] = field(default_factory=list)
+    """What the set waits for. The first of these is recorded."""
 
     @property
     def min_ready(self) -> int:
@@ -128,6 +132,7 @@ def _decide(plan: PlanBuilder, view: View, state: _SyncState) -> None:
     _sync_nodes(state)
     if not state.create and not state.delete:
         _roll(state)
+    plan.waits += state.held[:1]
     failure = state.ctx.failure
     if failure is not None and failure.reason != "Conflict" and (state.create or state.delete):
         if failure.verb == "create":
@@ -136,9 +141,9 @@ def _decide(plan: PlanBuilder, view: View, state: _SyncState) -> None:
             plan.add(Emit(state.daemonset, "Warning", "FailedDelete", f"Error deleting: {failure.message}"))
         # What has failed goes last, or a full quota would keep the status and the deletions from happening.
         _write_status(plan, state, 0)
-        plan.actions += [*state.events, *_deletions(state), *_creations(view, state)]
+        plan.actions += [*state.events, *_deletions(view, state), *_creations(view, state)]
     else:
-        plan.actions += [*state.events, *_creations(view, state), *_deletions(state)]
+        plan.actions += [*state.events, *_creations(view, state), *_deletions(view, state)]
         _write_status(plan, state, 0)
     for seconds in (*state.wait, *_until_available(state)):
         plan.requeue_in(seconds)
@@ -213,6 +218,9 @@ def _sync_node(state: _SyncState, node: str, pods: list[Object]) -> None:
         state.delete.extend(pod for pod in running if pod not in kept)
     elif not running and _allows_surge(state.daemonset) and state.should_run(node):
         state.create.append(node)  # with maxSurge, a successor does not wait for the end of its predecessor
+    elif not running and meta.deleting(pods[0]) and state.should_run(node):
+        facts = {"pod": meta.name_of(pods[0]), "node": node}
+        state.held.append(waiting(state.daemonset, "daemon-awaits-removal", awaited(pods[0], "removed"), **facts))
 
 
 def _pods_to_keep(state: _SyncState, running: list[Object]) -> list[Object]:
@@ -233,15 +241,35 @@ def _remove_failed(state: _SyncState, node: str, pod: Object) -> None:
     remaining = waits.remaining(key, meta.uid_of(pod), state.ctx.monotonic)
     if remaining > 0:
         state.wait.append(remaining)
+        facts = {"pod": meta.name_of(pod), "node": node, "seconds": remaining}
+        state.held.append(waiting(state.daemonset, "daemon-backs-off", seen(pod, "ended"), **facts))
         return
     state.events.append(Emit(state.daemonset, "Warning", "FailedDaemonPod", message))
     state.delete.append(pod)
 
 
-def _deletions(state: _SyncState) -> Iterator[Action]:
+def _deletions(view: View, state: _SyncState) -> Iterator[Action]:
     for pod in state.delete[:BURST]:
-        yield Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
+        rule, because = _why_deleted(view, state, pod)
+        delete = Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
+        yield decided(delete, rule, because, owner=meta.name_of(state.daemonset), node=target_node(pod))
         yield Emit(state.daemonset, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}")
+
+
+def _why_deleted(view: View, state: _SyncState, pod: Object) -> tuple[str, Trigger]:
+    name, request = target_node(pod), seen(state.daemonset, "created", "spec")
+    if name not in state.nodes:
+        return "daemon-misplaced", missed(view, "Node", "", name)
+    if not state.fits[name].should_continue:
+        node = state.nodes[name]
+        is_selected = views.node_matches(state.daemonset["spec"]["template"], node)
+        change = seen(node, "taints" if is_selected else "labels")
+        return "daemon-misplaced", change if state.current(pod) else request
+    if views.pod_terminal(pod):
+        return "ended-pod-deleted", seen(pod, "ended")
+    if state.current(pod):
+        return "daemon-duplicate", seen(pod, "created")
+    return "old-pod-deleted", request
 
 
 def _creations(view: View, state: _SyncState) -> Iterator[Action]:
@@ -255,7 +283,8 @@ def _creations(view: View, state: _SyncState) -> Iterator[Action]:
         if name is None or view.get("Pod", meta.namespace_of(daemonset), name) is not None:
             name = random_pod_name(daemonset, ctx)
         names[node] = name
-        yield Create(pinned_pod(daemonset, node, state.hash, name))
+        create = Create(pinned_pod(daemonset, node, state.hash, name))
+        yield decided(create, "daemon-created", counted(daemonset, node), owner=meta.name_of(daemonset), node=node)
         yield Emit(daemonset, "Normal", "SuccessfulCreate", f"Created pod: {name}")
 
 
@@ -284,6 +313,19 @@ def _roll(state: _SyncState) -> None:
         _roll_with_surge(state, surge)
     elif unavailable:
         _roll_in_place(state, unavailable)
+    if not state.create and not state.delete:
+        _await_rollout(state, is_rolling=bool(surge or unavailable))
+
+
+def _await_rollout(state: _SyncState, *, is_rolling: bool) -> None:
+    pods = list(chain.from_iterable(state.pods.values()))
+    if not state.census.old and all(map(state.current, pods)):
+        return
+    late = next((pod for pod in pods if meta.deleting(pod) or not state.available(pod)), None)
+    if not is_rolling:
+        state.held.append(waiting(state.daemonset, "rollout-on-delete", seen(state.daemonset, "spec")))
+    elif late is not None:
+        state.held.append(until_available(state.daemonset, late))
 
 
 def _old_and_new(state: _SyncState) -> Iterator[tuple[str, list[Object], list[Object]]]:
@@ -314,11 +356,11 @@ def _roll_in_place(state: _SyncState, allowed: int) -> None:
 
 def _roll_with_surge(state: _SyncState, allowed: int) -> None:
     """Creates new pods beside old ones; `_pods_to_keep` drops an old one when the new one is available."""
-    waiting = {name: old[0] for name, old, new in _old_and_new(state) if len(old) == 1 and not new}
-    if waiting.keys() - state.nodes.keys():
+    outdated = {name: old[0] for name, old, new in _old_and_new(state) if len(old) == 1 and not new}
+    if outdated.keys() - state.nodes.keys():
         return  # Kubernetes' rollout stands still until the old pod of a deleted node is collected
     candidates, misscheduled = [], []
-    for name, pod in waiting.items():
+    for name, pod in outdated.items():
         match state.should_run(name), state.available(pod):
             case True, True:
                 candidates.append(name)

@@ -6,9 +6,10 @@ from collections.abc import Iterable, Sequence
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers.plan_executor import PlanFailed
+from cluster._kubernetes.controllers.reasons import subject_at
 from cluster._world.decisions.values import Awaited, Decision, record, subject_of
 from cluster._world.host import Host
-from cluster.controllers.plan import Create, Object, Patch, Plan, Update, Write
+from cluster.controllers.plan import Ask, Create, Object, Patch, Plan, Update, Write
 
 _REFUSALS = ("Forbidden", "Invalid", "BadRequest", "InternalError")
 """Admission, validation and webhooks refuse an object with these reasons."""
@@ -24,7 +25,7 @@ class DecisionLog:
         self._waits: dict[str, dict[str, Decision]] = {}
         """The noted waits of each key that has any, by their subjects."""
 
-    def wrote(self, write: Write, stored: Object | None) -> None:
+    def wrote(self, write: Write | Ask, stored: Object | None) -> None:
         """`stored` is the answer to the write, or None if that was lost."""
         decision = write.decision
         if decision is None and stored is not None and not _is_bookkeeping(write):
@@ -35,7 +36,7 @@ class DecisionLog:
 
     def succeeded(self, key: str, plan: Plan) -> None:
         """The plan's waits replace those of the key. A decision about a subject has ended its wait already."""
-        if not plan.waits and key not in self._waits:
+        if plan.waits is None or not (plan.waits or key in self._waits):
             return
         settled = {each.decision.subject for each in plan.actions if isinstance(each, Write) and each.decision}
         waits = {wait.subject: wait for wait in plan.waits if wait.subject not in settled}
@@ -49,7 +50,7 @@ class DecisionLog:
     def failed(self, key: str, plan: Plan, failed: PlanFailed) -> None:
         """A plan that has failed ends no wait, because it may not have reached the write that is refused."""
         refusal = _refusal(failed)
-        self._begin(key, plan.waits if refusal is None else [refusal])
+        self._begin(key, [refusal] if refusal else plan.waits or ())
 
     def waiting_keys(self) -> set[str]:
         return set(self._waits)
@@ -75,7 +76,7 @@ def _content(wait: Decision) -> tuple[object, ...]:
     return wait.rule, wait.facts, [trigger for trigger in wait.because if isinstance(trigger, Awaited)]
 
 
-def _is_bookkeeping(write: Write) -> bool:
+def _is_bookkeeping(write: Write | Ask) -> bool:
     """Statuses and annotations are written too often to note that they have no reason."""
     if isinstance(write, Patch):
         return "spec" not in write.patch
@@ -93,5 +94,5 @@ def _refusal(failed: PlanFailed) -> Decision | None:
     # Each attempt has another random name, which would make it another wait.
     message = error.message.replace(f' "{meta.name_of(write.obj)}"', "")
     facts = {"kind": write.obj["kind"], "reason": error.reason, "message": message[:_MESSAGE_LENGTH]}
-    place = {"metadata": {"namespace": meta.namespace_of(write.obj), "name": owner["name"]}}
-    return Decision(subject_of(owner["kind"], place), "create-refused", facts, write.decision.because, waits=True)
+    subject = subject_at(owner["kind"], meta.namespace_of(write.obj), owner["name"])
+    return Decision(subject, "create-refused", facts, write.decision.because, waits=True)

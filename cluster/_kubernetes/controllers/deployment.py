@@ -10,8 +10,10 @@ from cluster._kubernetes.controllers import deployment_status as status
 from cluster._kubernetes.controllers import rollout
 from cluster._kubernetes.controllers.controller import Context, Controller, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
+from cluster._kubernetes.controllers.reasons import awaited, counted, decided, seen, until_available, waiting
 from cluster._kubernetes.controllers.rollout import replicas_of
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Saw
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Update
 
 
@@ -34,6 +36,10 @@ class _SyncState:
     @property
     def old(self) -> list[Object]:
         return [rs for rs in self.sets if rs is not self.new]
+
+    @property
+    def request(self) -> Saw:
+        return seen(self.deployment, "created", "spec")
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
@@ -60,6 +66,8 @@ def _step(state: _SyncState) -> None:
         _scale_all(state)
         if state.deployment["spec"].get("paused"):
             _clean_up(state)
+            if state.new is None or rollout.total_replicas(state.old):
+                state.plan.waits.append(waiting(state.deployment, "rollout-paused", state.request))
     elif rollout.strategy_of(state.deployment) == "Recreate":
         _recreate(state)
     else:
@@ -80,13 +88,31 @@ def _roll(state: _SyncState) -> None:
         _resize(state, _named(state, name), replicas)
     if not state.scaled:
         _clean_up(state)
+        if rollout.total_replicas(state.old):
+            _await_pods(state, state.new)
+
+
+def _await_pods(state: _SyncState, new: Object) -> None:
+    """Names a pod that keeps the old sets from shrinking, or the new set if that lacks pods."""
+    min_ready = state.deployment["spec"].get("minReadySeconds") or 0
+    pods = [pod for pod in state.view.owned_by(meta.uid_of(new), "Pod") if views.is_pod_active(pod)]
+    late = next((pod for pod in pods if not views.pod_available(pod, min_ready, state.ctx.now)), None)
+    if late is not None:
+        state.plan.waits.append(until_available(state.deployment, late))
+    elif meta.condition(new, "ReplicaFailure") is not None:
+        because = state.request, awaited(new, "ready")
+        state.plan.waits.append(waiting(state.deployment, "rollout-awaits-set", *because, set=meta.name_of(new)))
 
 
 def _recreate(state: _SyncState) -> None:
     """Old pods are removed before the first new one is created."""
     for rs in state.old:
         _resize(state, rs, 0)
-    if state.scaled or _old_pods_run(state):
+    if state.scaled:
+        return
+    if (pod := _running_old_pod(state)) is not None:
+        because = state.request, awaited(pod, "removed")
+        state.plan.waits.append(waiting(state.deployment, "recreate-awaits-removal", *because, pod=meta.name_of(pod)))
         return
     if state.new is None:
         _create_new(state)
@@ -94,13 +120,13 @@ def _recreate(state: _SyncState) -> None:
         _clean_up(state)
 
 
-def _old_pods_run(state: _SyncState) -> bool:
+def _running_old_pod(state: _SyncState) -> Object | None:
     """One that has ended in its grace period counts until its kubelet has cleaned up after it."""
-    return any(
-        not views.pod_terminal(pod) or pod["metadata"].get("deletionGracePeriodSeconds")
-        for rs in state.old
-        for pod in state.view.owned_by(meta.uid_of(rs), "Pod")
-    )
+    for rs in state.old:
+        for pod in state.view.owned_by(meta.uid_of(rs), "Pod"):
+            if not views.pod_terminal(pod) or pod["metadata"].get("deletionGracePeriodSeconds"):
+                return pod
+    return None
 
 
 def _named(state: _SyncState, name: str) -> Object:
@@ -153,7 +179,9 @@ def _create_new(state: _SyncState) -> None:
         },
         "spec": spec,
     }
-    state.plan.add(Create(rs))
+    was_lost = rollout.revision_number(deployment) >= state.revision
+    because = counted(deployment) if was_lost else state.request
+    state.plan.add(decided(Create(rs), "set-created", because, owner=name, number=state.revision, replicas=size))
     if size:
         message = f"Scaled up replica set {name}-{suffix} from 0 to {size}"
         state.plan.add(Emit(deployment, "Normal", "ScalingReplicaSet", message))
@@ -207,9 +235,13 @@ def _resize(state: _SyncState, rs: Object, size: int) -> bool:
         # Only from the known size: two steps from one stale view must not add up.
         patch["metadata"]["resourceVersion"] = rs["metadata"].get("resourceVersion", "")
         patch["spec"] = {"replicas": size}
-    state.plan.add(Patch("ReplicaSet", meta.namespace_of(rs), meta.name_of(rs), patch))
+    write = Patch("ReplicaSet", meta.namespace_of(rs), meta.name_of(rs), patch)
     if before == size:
+        state.plan.add(write)
         return False
+    rule = "set-rolled" if rollout.total_replicas(state.old) and not _being_scaled(state) else "set-scaled"
+    facts = {"owner": meta.name_of(state.deployment), "before": before, "replicas": size, "is_new": rs is state.new}
+    state.plan.add(decided(write, rule, state.request, **facts))
     direction = "up" if size > before else "down"
     message = f"Scaled {direction} replica set {meta.name_of(rs)} from {before} to {size}"
     state.plan.add(Emit(state.deployment, "Normal", "ScalingReplicaSet", message))
@@ -258,7 +290,8 @@ def _clean_up(state: _SyncState) -> None:
     surplus = len(state.old) - limit
     for rs in sorted(empty, key=lambda rs: (rollout.revision_number(rs), rollout.age_order(rs)))[: max(0, surplus)]:
         place = (meta.namespace_of(rs), meta.name_of(rs))
-        state.plan.add(Delete("ReplicaSet", *place, uid=meta.uid_of(rs), propagation="Background"))
+        delete = Delete("ReplicaSet", *place, uid=meta.uid_of(rs), propagation="Background")
+        state.plan.add(decided(delete, "history-trimmed", state.request, owner=meta.name_of(state.deployment)))
 
 
 # ── status ───────────────────────────────────────────────────────────────────────────────────────────────────

@@ -10,6 +10,7 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.selectors import from_labels
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.reasons import decided, missed, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, Update
 
@@ -76,7 +77,9 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if service is None or meta.deleting(service):
         if existing is None or not _is_managed(existing):
             return DONE
-        return Plan((Delete("Endpoints", namespace, name, uid=meta.uid_of(existing)),))
+        because = missed(view, "Service", namespace, name) if service is None else seen(service, "deleting")
+        delete = Delete("Endpoints", namespace, name, uid=meta.uid_of(existing))
+        return Plan((decided(delete, "dependent-collected", because, kind="Service", owner=name),))
     if not has_selector(service):
         return DONE
     subsets, over = _subsets(view, service)
@@ -90,7 +93,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if annotations:
         metadata["annotations"] = annotations
     if existing is None:
-        return Plan((Create({"apiVersion": "v1", "kind": "Endpoints", "metadata": metadata, "subsets": subsets}),))
+        create = Create({"apiVersion": "v1", "kind": "Endpoints", "metadata": metadata, "subsets": subsets})
+        return Plan((decided(create, "endpoints-created", seen(service, "created", "spec")),))
     if (
         (existing.get("subsets") or []) == subsets
         and meta.labels_of(existing) == labels

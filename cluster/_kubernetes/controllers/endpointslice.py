@@ -21,6 +21,7 @@ from cluster._kubernetes.controllers.endpoints import (
     target_ref,
 )
 from cluster._kubernetes.controllers.endpointslice_hints import add_hints, capacities, capacity, is_automatic
+from cluster._kubernetes.controllers.endpointslice_reasons import with_reason
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, PlanBuilder, Update
 
@@ -38,7 +39,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if service is None or meta.deleting(service):
         return DONE  # the garbage collector deletes the slices of a deleted Service
     if not has_selector(service):
-        return Plan(tuple(map(_removal, slices_of(view, service))))
+        return Plan(tuple(with_reason(view, service, _removal(each)) for each in slices_of(view, service)))
     plan = PlanBuilder()
     # An empty slice shows that there are no endpoints, rather than that the controller has not run.
     desired = _desired_endpoints(view, service) or {"[]": {}}
@@ -54,6 +55,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         _pack(plan, service, _Group(ports, desired[ports], found), names)
     for each in others:
         plan.add(_removal(each))
+    plan.actions = [with_reason(view, service, write) for write in plan.actions]
     return replace(plan.build(), _counted=sum(capacities(view).values()) if is_automatic(service) else 0)
 
 

@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.kinds import KINDS, kind_key
+from cluster._kubernetes.controllers import reasons
 from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.controller_ref import remove_owners, unblock_owners
 from cluster._kubernetes.controllers.view import View
@@ -64,15 +65,19 @@ def _orphan(view: View, owner: Object) -> Plan:
 def _foreground(view: View, owner: Object) -> Plan:
     """Deletes the dependents; removes the owner's finalizer when none blocks it any more."""
     plan = PlanBuilder()
-    blocked = False
+    blocker = None
     for obj in dependents(view, owner):
-        blocked = blocked or _blocks(obj, owner)
+        if blocker is None and _blocks(obj, owner):
+            blocker = obj
         if not meta.deleting(obj):
             plan.actions.extend(_dependent(view, obj).actions)
-    if not blocked:
+    if blocker is None:
         plan.add(_without_finalizer(owner, FOREGROUND))
     elif circular := _owners_in_circle(view, owner):
         plan.add(unblock_owners(owner, *circular))
+    else:
+        because = reasons.seen(owner, "deleting"), reasons.awaited(blocker, "removed")
+        plan.waits.append(reasons.waiting(owner, "owner-awaits-dependent", *because, dependent=meta.name_of(blocker)))
     return plan.build()
 
 
@@ -106,7 +111,8 @@ def _without_finalizer(obj: Object, finalizer: str) -> Patch:
     # The patch replaces the whole list: a finalizer that was added meanwhile must not get lost.
     precondition = {"uid": meta.uid_of(obj), "resourceVersion": obj["metadata"].get("resourceVersion", "")}
     patch = {"metadata": {**precondition, "finalizers": rest or None}}
-    return Patch(kind_key(obj), meta.namespace_of(obj), meta.name_of(obj), patch)
+    write = Patch(kind_key(obj), meta.namespace_of(obj), meta.name_of(obj), patch)
+    return reasons.decided(write, "owner-released", reasons.seen(obj, "deleting"), finalizer=finalizer)
 
 
 # ── dependents ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -117,6 +123,7 @@ def _dependent(view: View, obj: Object) -> Plan:
     others."""
     plan = PlanBuilder()
     solid, waiting, missing = [], [], []
+    because = []
     for reference in meta.owners_of(obj):
         key = _owner_key(view, reference, obj)
         if key is None:
@@ -125,9 +132,11 @@ def _dependent(view: View, obj: Object) -> Plan:
         owner = view.get(*key)
         if owner is None or meta.uid_of(owner) != reference["uid"]:
             missing.append(reference)
+            because.append(reasons.missed(view, *key))
             plan.add(Verify(*key, "gone", uid=reference["uid"]))
         elif _waits_for_dependents(owner):
             waiting.append(reference)
+            because.append(reasons.seen(owner, "deleting"))
         else:
             solid.append(reference)
     if not waiting and not missing:
@@ -135,7 +144,9 @@ def _dependent(view: View, obj: Object) -> Plan:
     if solid:
         plan.add(remove_owners(obj, *(reference["uid"] for reference in waiting + missing)))
     else:
-        plan.add(_deletion(obj, foreground=bool(waiting) and bool(dependents(view, obj))))
+        delete = _deletion(obj, foreground=bool(waiting) and bool(dependents(view, obj)))
+        first = meta.owners_of(obj)[0]
+        plan.add(reasons.decided(delete, "dependent-collected", *because, kind=first["kind"], owner=first["name"]))
     return plan.build()
 
 

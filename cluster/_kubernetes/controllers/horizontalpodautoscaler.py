@@ -22,7 +22,9 @@ from cluster._kubernetes.controllers.autoscaling_behavior import Bounds, History
 from cluster._kubernetes.controllers.autoscaling_metrics import FAILURES, Result, evaluate, failure, request
 from cluster._kubernetes.controllers.autoscaling_replicas import Look, MetricError, Tolerances
 from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.reasons import seen, subject_at
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Decision
 from cluster.controllers.plan import DONE, Action, Ask, Emit, Object, Plan, Update
 
 KIND = "HorizontalPodAutoscaler"
@@ -226,7 +228,14 @@ class _Autoscaler:
         def done(answers: Sequence[Object | StatusError]) -> Sequence[Action]:
             return self._rescaled(answers[0], replicas, reason)
 
-        return [Ask((lambda client: client.scale(kind, target["name"], self._namespace, replicas),), done)]
+        subject = subject_at(kind, self._namespace, target["name"])
+        facts = {"before": self._current, "replicas": replicas, "reason": reason}
+        decision = Decision(subject, "autoscaled", facts, (seen(self._obj, "created", "spec"),))
+        return [
+            Ask(
+                (lambda client: client.scale(kind, target["name"], self._namespace, replicas),), done, decision=decision
+            )
+        ]
 
     def _rescaled(self, answer: Object | StatusError, replicas: int, reason: str) -> Sequence[Action]:
         if isinstance(answer, StatusError):

@@ -14,6 +14,7 @@ from typing import Any
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.views import is_pod_active
+from cluster._kubernetes.controllers import reasons
 from cluster._kubernetes.controllers.controller import Context, Controller, Failure, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
 from cluster._kubernetes.controllers.index_set import IndexSet
@@ -53,6 +54,7 @@ from cluster._kubernetes.controllers.job_tracking import (
 )
 from cluster._kubernetes.controllers.replicaset import deletion_order, new_pod
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Decision
 from cluster.controllers.plan import (
     DONE,
     Action,
@@ -104,6 +106,8 @@ class _Sync:
     changes: list[Action] = field(default_factory=list)
     """Creates and deletes pods."""
     wait: float | None = None
+    held: Decision | None = None
+    """Why pods are not created yet."""
 
     @property
     def terminating(self) -> list[Object]:
@@ -127,7 +131,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return DONE
     pause = _pause(job, ctx)
     if pause > 0:
-        return Plan((), pause)
+        return Plan((), pause, waits=None)
     plan = PlanBuilder()
     pods = _claim(view, job, plan)
     sync = _Sync(job, ctx, pods, read_tally(job, pods), [pod for pod in pods if is_pod_active(pod)])
@@ -137,6 +141,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     elif not meta.deleting(job):
         _manage(sync)
     _track(sync, plan)
+    if sync.held is not None:
+        plan.waits.append(sync.held)
     if sync.wait is not None:
         plan.requeue_in(sync.wait)
     return plan.build()
@@ -215,13 +221,29 @@ def _manage(sync: _Sync) -> None:
         return
     missing = min(BURST, wanted - len(active) - (len(sync.terminating) if replaces_failed_only(job) else 0))
     if missing <= 0:
+        sync.held = _why_none_is_missing(sync, wanted)
         return
     wait = replacement_wait(job, sync.ctx)
     if wait:
-        sync.requeue_in(wait)
+        _back_off(sync, wait)
         return
     for index in _next_indexes(sync, missing) if is_indexed(job) else [-1] * missing:
         _create(sync, index)
+
+
+def _why_none_is_missing(sync: _Sync, wanted: int) -> Decision | None:
+    if sync.job["spec"].get("suspend"):
+        return reasons.waiting(sync.job, "suspended", reasons.seen(sync.job, "created", "spec"))
+    if wanted <= len(sync.active):
+        return None
+    pod = sync.terminating[0]
+    return reasons.waiting(sync.job, "job-awaits-end", reasons.awaited(pod, "ended"), pod=meta.name_of(pod))
+
+
+def _back_off(sync: _Sync, seconds: float) -> None:
+    sync.requeue_in(seconds)
+    failures = len(sync.ctx.memory.failures.get(meta.uid_of(sync.job), ()))
+    sync.held = reasons.waiting(sync.job, "job-backs-off", reasons.counted(sync.job), failures=max(1, failures))
 
 
 def _next_indexes(sync: _Sync, count: int) -> list[int]:
@@ -233,7 +255,7 @@ def _next_indexes(sync: _Sync, count: int) -> list[int]:
     for index in free_indexes(taken, count, int(sync.job["spec"]["completions"])):
         wait = index_wait(sync.job, sync.kept[index], sync.ctx) if index in sync.kept else 0.0
         if wait:
-            sync.requeue_in(wait)
+            _back_off(sync, wait)
         else:
             due.append(index)
     return due
@@ -275,7 +297,9 @@ def _create(sync: _Sync, index: int) -> None:
         set_index(pod, job, index, failures)
         pod["metadata"]["generateName"] = pod_prefix(job, index)
     sync.created += 1
-    sync.changes += [Create(pod), Emit(job, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}")]
+    facts = {"pods": len(sync.active), "wanted": _wanted(sync), "kind": "Job", "owner": meta.name_of(job)}
+    create = reasons.decided(Create(pod), "replica-created", reasons.counted(job), **facts)
+    sync.changes += [create, Emit(job, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}")]
 
 
 def _delete(sync: _Sync, pods: list[Object], *, counted: bool) -> None:
@@ -284,9 +308,18 @@ def _delete(sync: _Sync, pods: list[Object], *, counted: bool) -> None:
         sync.changes += [release(pod, unchanged=True) for pod in pods if is_tracked(pod)]
         sync.uncounted.update(map(meta.uid_of, pods))
     for pod in pods:
-        sync.changes.append(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
+        sync.changes.append(_deletion(sync, pod))
         sync.changes.append(Emit(sync.job, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}"))
     sync.deleted += pods
+
+
+def _deletion(sync: _Sync, pod: Object) -> Delete:
+    delete = Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
+    owner, request = meta.name_of(sync.job), reasons.seen(sync.job, "created", "spec")
+    if sync.outcome is None:
+        return reasons.decided(delete, "job-pod-surplus", request, owner=owner)
+    because = request if sync.outcome.reason == "DeadlineExceeded" else reasons.counted(sync.job)
+    return reasons.decided(delete, "job-pod-stopped", because, owner=owner, outcome=sync.outcome.reason)
 
 
 # ── the status ───────────────────────────────────────────────────────────────────────────────────────────────────

@@ -21,6 +21,7 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.index_set import IndexSet
 from cluster._kubernetes.controllers.job_failures import Outcome, counts, has_failed
 from cluster._kubernetes.controllers.job_indexes import format_indexes, index_of, is_indexed, parse_indexes, valid_index
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster.controllers.plan import Object, Patch
 
 TRACKING = "batch.kubernetes.io/job-tracking"
@@ -39,7 +40,8 @@ def release(pod: Object, *, unchanged: bool = False) -> Patch:
     metadata: Object = {"uid": meta.uid_of(pod), "$deleteFromPrimitiveList/finalizers": [TRACKING]}
     if unchanged:
         metadata["resourceVersion"] = pod["metadata"].get("resourceVersion", "")
-    return Patch("Pod", meta.namespace_of(pod), meta.name_of(pod), {"metadata": metadata}, type="strategic")
+    patch = Patch("Pod", meta.namespace_of(pod), meta.name_of(pod), {"metadata": metadata}, type="strategic")
+    return decided(patch, "job-pod-released", seen(pod, "deleting")) if meta.deleting(pod) else patch
 
 
 @dataclass(slots=True)

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.reasons import decided, seen, waiting
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Object, Plan, PlanBuilder, Purge, Update
 
@@ -21,10 +22,12 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if FINALIZER not in finalizers:
         return DONE
     plan = PlanBuilder()
+    because = seen(namespace, "deleting")
     plan.add(Purge(key))
+    plan.waits.append(waiting(namespace, "namespace-not-empty", because))  # it holds if the plan stops at the purge
     rest = [f for f in finalizers if f != FINALIZER]
     spec = {**(namespace.get("spec") or {}), "finalizers": rest}
-    plan.add(Update({**namespace, "spec": spec}, "finalize"))
+    plan.add(decided(Update({**namespace, "spec": spec}, "finalize"), "namespace-finalized", because))
     return plan.build()
 
 

@@ -357,7 +357,7 @@ def _spared(patch: Patch, ctx: Context) -> Patch:
 def _held_by_zone(node: Object, ctx: Context) -> Decision:
     zones: Zones = ctx.memory.zones
     zone = _zone(node)
-    interval = zones.interval(zone, ctx.timing.eviction_interval)
+    interval = zones.rates.get(zone, ctx.timing.eviction_interval)
     if interval is None:
         return waiting(node, "zone-disrupted", *_losses(ctx, zone), zone=zone)
     return waiting(node, "zone-rate-limited", seen(node, "ready"), zone=zone, seconds=interval)

@@ -30,6 +30,7 @@ from cluster._kubernetes.api.core.volume_views import (
 )
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan, PlanBuilder, Verify
 
@@ -153,13 +154,15 @@ def _bind(plan: PlanBuilder, volume: Object, claim: Object, ctx: Context) -> Non
         change: Object = {"spec": {"claimRef": reference}}
         if not ref:
             change["metadata"] = {"annotations": {BOUND_BY_CONTROLLER: "yes"}}
-        plan.add(guarded_patch(volume, change))
+        patch = guarded_patch(volume, change)
+        plan.add(decided(patch, "volume-reserved", seen(claim, "created"), claim=meta.name_of(claim)))
     _set_phase(plan, volume, "Bound", ctx)
     name = meta.name_of(volume)
     marks = {} if claim["spec"].get("volumeName") else {BOUND_BY_CONTROLLER: "yes"}
     if marks or BIND_COMPLETED not in meta.annotations_of(claim):
         change = {"spec": {"volumeName": name}, "metadata": {"annotations": {BIND_COMPLETED: "yes", **marks}}}
-        plan.add(guarded_patch(claim, change))
+        because = seen(claim, "created"), seen(volume, "created")
+        plan.add(decided(guarded_patch(claim, change), "claim-bound", *because, volume=name))
     modes = volume["spec"].get("accessModes")
     status = claim.get("status") or {}
     if _phase(claim) != "Bound":

@@ -9,6 +9,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.core.volume_views import ClaimUse, claims_of
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Emit, Object, Plan, PlanBuilder
 
@@ -26,7 +27,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     for use in _ephemeral(pod):
         claim = view.get(CLAIM, meta.namespace_of(pod), use.claim)
         if claim is None:
-            plan.add(Create(new_claim(pod, use)))
+            plan.add(decided(Create(new_claim(pod, use)), "claim-created", seen(pod, "created"), pod=meta.name_of(pod)))
         elif (meta.controller_of(claim) or {}).get("uid") != meta.uid_of(pod):
             why = f"PVC {meta.key_of(claim)} was not created for pod {key} (pod is not owner)"
             plan.add(Emit(pod, "Warning", "FailedBinding", f"ephemeral volume {use.volume}: {why}"))

@@ -12,7 +12,9 @@ from cluster._kubernetes.api.core.volume_views import claims_of
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.persistentvolume import guarded_patch
+from cluster._kubernetes.controllers.reasons import decided, seen, subject_at, waiting
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Awaited
 from cluster.controllers.plan import DONE, Object, Patch, Plan, Recount
 
 CLAIM, VOLUME = "PersistentVolumeClaim", "PersistentVolume"
@@ -27,8 +29,9 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return DONE
     if not namespace:
         return DONE if _is_claimed(obj) else Plan((_without(obj, finalizer),))
-    if _users(indexes.pods_with_claim(view, obj), obj):
-        return DONE
+    if users := _users(indexes.pods_with_claim(view, obj), obj):
+        removal = Awaited(subject_at("Pod", namespace, users[0]), "removed")
+        return Plan(waits=(waiting(obj, "claim-in-use", seen(obj, "deleting"), removal, pod=users[0]),))
 
     def check(claim: Object, listed: Sequence[tuple[str, Object]]) -> Object:
         """Pods that the cache does not have yet count as well."""
@@ -61,7 +64,8 @@ def _is_shut_down(pod: Object) -> bool:
 
 
 def _without(obj: Object, finalizer: str) -> Patch:
-    return guarded_patch(obj, {"metadata": {"finalizers": [f for f in meta.finalizers_of(obj) if f != finalizer]}})
+    patch = guarded_patch(obj, {"metadata": {"finalizers": [f for f in meta.finalizers_of(obj) if f != finalizer]}})
+    return decided(patch, "protection-ended", seen(obj, "deleting"))
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:

@@ -32,6 +32,7 @@ from cluster._kubernetes.api.core.volume_views import (
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.persistentvolume import claim_keys, guarded_patch, unbound_claims, verify_unchanged
+from cluster._kubernetes.controllers.reasons import decided, missed, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Verify
 
@@ -88,7 +89,7 @@ def _provision(view: View, claim: Object) -> Plan:
         (
             Emit(claim, "Normal", "Provisioning", text),
             Verify(CLAIM, meta.namespace_of(claim), meta.name_of(claim), "alive", uid=meta.uid_of(claim)),
-            Create(volume),
+            decided(Create(volume), "volume-provisioned", seen(claim, "created"), claim=meta.name_of(claim)),
             Emit(claim, "Normal", "ProvisioningSucceeded", f"Successfully provisioned volume {name}"),
         )
     )
@@ -192,7 +193,10 @@ def _remove(view: View, volume: Object, ctx: Context) -> Plan:
         names = discarded_disks(node)
         if name not in names:
             plan.add(guarded_patch(node, {"metadata": {"annotations": {DISCARD: ",".join([*names, name])}}}))
-    return Plan((*plan.actions, *_let_go(volume), Delete(VOLUME, "", name, uid=meta.uid_of(volume))))
+    claim = volume["spec"].get("claimRef") or {}
+    because = missed(view, CLAIM, claim.get("namespace", ""), claim.get("name", ""))
+    delete = decided(Delete(VOLUME, "", name, uid=meta.uid_of(volume)), "volume-reclaimed", because)
+    return Plan((*plan.actions, *_let_go(volume), delete))
 
 
 def _attached_volume(attachment: Object) -> list[str]:

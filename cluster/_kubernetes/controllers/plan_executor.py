@@ -102,7 +102,7 @@ class PlanExecutor:
         self._recorder = recorder
         self.other: PlanExecutor | None = None
         """The executor for the other cluster, if the controller works between two."""
-        self.on_write: Callable[[Write, Object | None], None] = lambda write, stored: None
+        self.on_write: Callable[[Write | Ask, Object | None], None] = lambda write, stored: None
         """It gets each write with its answer, or with None if the write may have been made without one."""
 
     async def execute(self, plan: Plan) -> None:
@@ -254,6 +254,11 @@ class PlanExecutor:
                 return error
 
         answers = await asyncio.gather(*(answer(request) for request in action.requests))
+        if action.decision is not None:
+            if not isinstance(answers[0], StatusError):
+                self.on_write(action, answers[0])
+            elif not answers[0].definite:
+                self.on_write(action, None)
         try:
             actions = action.then(answers)
         except (ValueError, KeyError, TypeError) as error:  # a value in an object that the controller cannot handle

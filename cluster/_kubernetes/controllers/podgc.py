@@ -13,7 +13,9 @@ from dataclasses import dataclass, field
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.reasons import decided, missed, seen, waiting
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Saw
 from cluster.controllers.plan import DONE, Delete, Object, Patch, Plan, PlanBuilder, Verify
 
 THRESHOLD = 12500
@@ -72,12 +74,18 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if uid != meta.uid_of(pod):
         due = memory.quarantine_end(name, ctx.timing.node_ttl_gc, ctx.monotonic) if is_orphan else sweep
     memory.due[key] = meta.uid_of(pod), due
+    rule, because = _reason(view, pod, node)
     if ctx.monotonic < due:
-        return Plan((), due - ctx.monotonic)
+        wait = waiting(pod, "orphan-quarantined" if is_orphan else "pod-awaits-sweep", *because, node=name)
+        return Plan((), due - ctx.monotonic, waits=(wait,))
+    plan = PlanBuilder()
     if is_orphan:
-        return _orphaned(pod, name, ctx)
+        plan.add(Verify("Node", "", name, "unchanged"))  # that is, it still does not exist
     # A Job keeps its finalizer on the pod, and may create no other, until the pod has ended.
-    return Plan((*_mark_failed(pod, "", ctx), _force_delete(pod)))
+    for patch in _mark_failed(pod, "PodGC: node no longer exists" if is_orphan else "", ctx):
+        plan.add(decided(patch, "pod-marked-failed", *because))
+    plan.add(decided(_force_delete(pod), rule, *because, node=name))
+    return plan.build()
 
 
 def _is_stuck_terminating(pod: Object, node: Object | None) -> bool:
@@ -88,12 +96,12 @@ def _is_out_of_service(node: Object) -> bool:
     return any(taint.get("key") == OUT_OF_SERVICE for taint in views.taints(node)) and not views.node_ready(node)
 
 
-def _orphaned(pod: Object, node: str, ctx: Context) -> Plan:
-    plan = PlanBuilder()
-    plan.add(Verify("Node", "", node, "unchanged"))  # that is, it still does not exist
-    plan.actions.extend(_mark_failed(pod, "PodGC: node no longer exists", ctx))
-    plan.add(_force_delete(pod))
-    return plan.build()
+def _reason(view: View, pod: Object, node: Object | None) -> tuple[str, list[Saw]]:
+    if node is not None:
+        return "out-of-service-collected", [seen(pod, "deleting"), seen(node, "ready"), seen(node, "taints")]
+    if views.pod_node(pod):
+        return "orphan-collected", [missed(view, "Node", "", views.pod_node(pod))]
+    return "unscheduled-collected", [seen(pod, "deleting")]
 
 
 def _mark_failed(pod: Object, message: str, ctx: Context) -> list[Patch]:
@@ -119,7 +127,8 @@ def _finished(view: View, ctx: Context) -> Plan:
     surplus = max(0, len(finished) - THRESHOLD)
     finished.sort(key=lambda pod: (pod["metadata"].get("creationTimestamp", ""), meta.key_of(pod)))
     finished.sort(key=lambda pod: pod["status"].get("reason") != "Evicted")
-    return Plan(tuple(_force_delete(pod) for pod in finished[:surplus]), ctx.timing.node_ttl_gc)
+    deletes = [decided(_force_delete(pod), "finished-collected", seen(pod, "ended")) for pod in finished[:surplus]]
+    return Plan(tuple(deletes), ctx.timing.node_ttl_gc)
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:

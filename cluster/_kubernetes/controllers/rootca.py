@@ -7,6 +7,7 @@ from functools import partial
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Object, Plan, Update
 
@@ -28,7 +29,8 @@ def reconcile(ca: str, view: View, key: str, ctx: Context) -> Plan:
     if found is not None:
         return DONE if found.get("data") == data else Plan((Update({**found, "data": data}),))
     metadata = {"name": NAME, "namespace": key, "annotations": {"kubernetes.io/description": DESCRIPTION}}
-    return Plan((Create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}),))
+    create = Create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+    return Plan((decided(create, "default-created", seen(namespace, "created"), kind="ConfigMap", namespace=key),))
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:

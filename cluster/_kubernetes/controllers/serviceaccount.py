@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Object, Plan
 
@@ -17,7 +18,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if namespace is None or meta.deleting(namespace) or view.get("ServiceAccount", key, DEFAULT) is not None:
         return DONE
     metadata = {"name": DEFAULT, "namespace": key}
-    return Plan((Create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}),))
+    create = Create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata})
+    return Plan((decided(create, "default-created", seen(namespace, "created"), kind="ServiceAccount", namespace=key),))
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:

@@ -16,8 +16,18 @@ from cluster._kubernetes.controllers import statefulset_identity as identity
 from cluster._kubernetes.controllers.controller import Context, Controller, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
 from cluster._kubernetes.controllers.controller_revisions import HASH
+from cluster._kubernetes.controllers.reasons import (
+    awaited,
+    counted,
+    decided,
+    seen,
+    subject_at,
+    until_available,
+    waiting,
+)
 from cluster._kubernetes.controllers.replicaset import BURST, CREATE_BURST, desired_replicas
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Decision, Saw, subject_of
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, PlanBuilder, Update, Verify
 
 _ALWAYS = ("replicas", "availableReplicas", "collisionCount")
@@ -46,6 +56,8 @@ class _SyncState:
     deleted: list[Action] = field(default_factory=list)
     creations: int = 0
     """Pods and claims that this plan creates."""
+    waits: list[Decision] = field(default_factory=list)
+    """The first of these is recorded."""
 
     @property
     def ordinals(self) -> range:
@@ -92,6 +104,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return plan.build()
     if _keep_pods(state) and _remove_surplus(state):
         _roll(state)
+    plan.waits += state.waits[:1]
     plan.actions.extend(_failure_events(state))
     plan.actions.extend([*state.claims, *state.created, *state.deleted])
     in_use = (state.current.name, state.update.name)
@@ -127,10 +140,29 @@ def _keep_pods(state: _SyncState) -> bool:
     pods = {identity.ordinal_of(pod): pod for pod in state.pods}
     for ordinal in state.ordinals:
         if not _keep_pod(state, ordinal, pods.get(ordinal)) and state.ordered:
+            _await_in_order(state, ordinal, pods)
             return False
         if state.creations >= CREATE_BURST:
             break
     return True
+
+
+def _await_in_order(state: _SyncState, ordinal: int, pods: dict[int, Object]) -> None:
+    """Says what an unavailable pod holds back, if anything."""
+    statefulset, pod = state.statefulset, pods.get(ordinal)
+    if pod is None or not views.is_pod_active(pod):
+        return
+    missing = next((later for later in range(ordinal, state.ordinals.stop) if later not in pods), None)
+    if missing is not None:
+        name = f"{meta.name_of(statefulset)}-{missing}"
+        facts = {"pod": meta.name_of(pod), "next": name, "holds": _pod_subject(state, name)}
+        state.waits.append(waiting(statefulset, "ordinal-awaits-predecessor", awaited(pod, "ready"), **facts))
+    elif state.surplus or not all(map(state.updated, state.pods)):
+        state.waits.append(until_available(statefulset, pod))
+
+
+def _pod_subject(state: _SyncState, name: str) -> str:
+    return subject_at("Pod", meta.namespace_of(state.statefulset), name)
 
 
 def _keep_pod(state: _SyncState, ordinal: int, pod: Object | None) -> bool:
@@ -138,10 +170,13 @@ def _keep_pod(state: _SyncState, ordinal: int, pod: Object | None) -> bool:
     if pod is None:
         _create_pod(state, ordinal)
         return False
+    if meta.deleting(pod):
+        removal = awaited(pod, "removed")
+        state.waits.append(waiting(state.statefulset, "ordinal-awaits-removal", removal, pod=meta.name_of(pod)))
     if views.pod_terminal(pod):
         # Its successor is created when it is gone, because they have the same name.
         if not meta.deleting(pod):
-            _delete_pod(state, pod)
+            _delete_pod(state, pod, "ended-pod-deleted", seen(pod, "ended"))
         return False
     if views.pod_phase(pod) == "Pending" and not meta.deleting(pod):
         _create_claims(state, ordinal)
@@ -157,7 +192,9 @@ def _create_pod(state: _SyncState, ordinal: int) -> None:
     revision = state.current if needs_current_revision(state.statefulset, ordinal) else state.update
     pod = identity.pod_for(state.statefulset, revision.template, revision.name, ordinal)
     if _create_claims(state, ordinal):
-        state.created += [Create(pod), _event(state, "create", pod)]
+        because = counted(state.statefulset, subject_of("Pod", pod))
+        create = decided(Create(pod), "ordinal-created", because, owner=meta.name_of(state.statefulset))
+        state.created += [create, _event(state, "create", pod)]
         state.creations += 1
 
 
@@ -180,13 +217,17 @@ def _create_claims(state: _SyncState, ordinal: int) -> bool:
         if found is None:
             text = f"create Claim {meta.name_of(claim)} Pod {name} in StatefulSet"
             text += f" {meta.name_of(state.statefulset)} success"
-            state.claims += [Create(claim), Emit(state.statefulset, "Normal", "SuccessfulCreate", text)]
+            because = counted(state.statefulset, _pod_subject(state, name))
+            create = decided(Create(claim), "claim-created", because, pod=name)
+            state.claims += [create, Emit(state.statefulset, "Normal", "SuccessfulCreate", text)]
             state.creations += 1
-        elif meta.deleting(found):
+        elif meta.deleting(found) or identity.awaits_collection(state.statefulset, found, name):
             usable = False
-            state.claims.append(_failure_event(state, "create", name, f"pvc {meta.name_of(claim)} is being deleted"))
-        elif identity.awaits_collection(state.statefulset, found, name):
-            usable = False
+            facts = {"pod": name, "claim": meta.name_of(found), "holds": _pod_subject(state, name)}
+            state.waits.append(waiting(state.statefulset, "ordinal-awaits-claim", awaited(found, "removed"), **facts))
+            if meta.deleting(found):
+                why = f"pvc {meta.name_of(claim)} is being deleted"
+                state.claims.append(_failure_event(state, "create", name, why))
     return usable
 
 
@@ -202,13 +243,15 @@ def _remove_surplus(state: _SyncState) -> bool:
     if not state.ordered:
         for pod in surplus:
             if not meta.deleting(pod):
-                _delete_pod(state, pod)
+                _delete_pod(state, pod, "ordinal-deleted")
         return True
     if not surplus:
         return True
     unavailable = next((pod for pod in reversed(surplus) if not state.available(pod)), None)
     if not meta.deleting(surplus[0]) and (unavailable is None or unavailable is surplus[0]):
-        _delete_pod(state, surplus[0])
+        _delete_pod(state, surplus[0], "ordinal-deleted")
+    elif unavailable is not None:
+        state.waits.append(until_available(state.statefulset, unavailable))
     return False
 
 
@@ -217,6 +260,8 @@ def _roll(state: _SyncState) -> None:
     allows. Each comes back with the new template."""
     strategy = state.statefulset["spec"].get("updateStrategy") or {}
     if strategy.get("type") == "OnDelete":
+        if not all(map(state.updated, state.pods)):
+            state.waits.append(waiting(state.statefulset, "rollout-on-delete", seen(state.statefulset, "spec")))
         return
     rolling = strategy.get("rollingUpdate") or {}
     first = state.ordinals.start + int(rolling.get("partition") or 0)
@@ -230,10 +275,21 @@ def _roll(state: _SyncState) -> None:
     if not state.ordered:  # a pod that does not work anyway is replaced at once
         for pod in old:
             if not state.available(pod):
-                _delete_pod(state, pod)
+                _delete_pod(state, pod, "old-pod-deleted")
     allowed = max_unavailable(state.statefulset) - unavailable
     for pod in [pod for pod in old if state.available(pod)][: max(0, allowed)]:
-        _delete_pod(state, pod)
+        _delete_pod(state, pod, "old-pod-deleted")
+    _await_rollout(state, first, has_more=bool(old))
+
+
+def _await_rollout(state: _SyncState, partition: int, *, has_more: bool) -> None:
+    statefulset = state.statefulset
+    if has_more:
+        late = next((pod for pod in state.pods if not state.available(pod)), None)
+        if late is not None:
+            state.waits.append(until_available(statefulset, late))
+    elif any(not state.updated(pod) and identity.ordinal_of(pod) < partition for pod in state.pods):
+        state.waits.append(waiting(statefulset, "rollout-partitioned", seen(statefulset, "spec"), partition=partition))
 
 
 def max_unavailable(statefulset: Object) -> int:
@@ -243,10 +299,13 @@ def max_unavailable(statefulset: Object) -> int:
     return max(1, views.int_or_percent(1 if value is None else value, desired_replicas(statefulset), round_up=False))
 
 
-def _delete_pod(state: _SyncState, pod: Object) -> None:
+def _delete_pod(state: _SyncState, pod: Object, rule: str, because: Saw | None = None) -> None:
+    """By default the cause is the StatefulSet's spec."""
     if len(state.deleted) >= 2 * BURST:  # each has its Event; the next look deletes the others
         return
     delete = Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
+    because = because or seen(state.statefulset, "created", "spec")
+    delete = decided(delete, rule, because, owner=meta.name_of(state.statefulset))
     state.deleted += [delete, _event(state, "delete", pod)]
 
 

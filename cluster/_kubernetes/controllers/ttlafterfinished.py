@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.job import finished
+from cluster._kubernetes.controllers.reasons import decided, seen
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Object, Plan, Verify
 
@@ -24,7 +25,9 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     place = ("Job", meta.namespace_of(job), meta.name_of(job))
     # The TTL may have been extended meanwhile.
     check = Verify(*place, "unchanged", resource_version=job["metadata"]["resourceVersion"])
-    return Plan((check, Delete(*place, uid=meta.uid_of(job), propagation="Foreground")))
+    delete = Delete(*place, uid=meta.uid_of(job), propagation="Foreground")
+    seconds = job["spec"]["ttlSecondsAfterFinished"]
+    return Plan((check, decided(delete, "job-expired", seen(job, "created", "spec"), seconds=seconds)))
 
 
 def _end_of_life(job: Object) -> float | None:
