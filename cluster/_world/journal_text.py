@@ -97,10 +97,10 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     "program-ended": (WARNING, "{how}; it is started again"),
     "balance": (INFO, "apiserver on {machine} is {state}"),
     # nodes
-    "registered": (INFO, "registered node {node}"),
+    "registered": (DEBUG, "registered node {node}"),  # a decision says it
     "register-failed": (WARNING, "cannot register node {node}: {error}"),
     "renew-failed": (WARNING, "cannot renew the Lease of node {node}: {error}"),
-    "container": (INFO, _container),
+    "container": (DEBUG, _container),  # a decision says it
     "runtime-unreachable": (WARNING, "the container runtime does not answer: {error}"),
     "signal-failed": (WARNING, "cannot send SIG{signal} to container {container}: {error}"),
     "remove-failed": (WARNING, "cannot remove pod {pod}: {error}"),

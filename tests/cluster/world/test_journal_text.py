@@ -23,13 +23,13 @@ WORDS = [
     (
         "container",
         {"id": "u-1/web/2", "state": "running", "pod": "default/web-0", "ip": "127.9.1.1"},
-        INFO,
+        DEBUG,
         "restarted container web (restart 2) of pod default/web-0",
     ),
     (
         "container",
         {"id": "u-1/web/1", "state": "exited", "code": 137},
-        INFO,
+        DEBUG,
         "container web of pod u-1 ended with exit code 137",
     ),
     (

@@ -181,9 +181,10 @@ def test_a_binding_whose_answer_is_lost_is_looked_up_and_not_repeated() -> None:
         start(cluster)
         await cluster.world.fault(DropNth(kinds=("pod.bind.reply",), n=1))
         await create(client, fresh("p"))
-        await eventually(lambda: bool(cluster.world.notes("bound")), within=60)
-        (note,) = cluster.world.notes("bound")
-        assert (await nodes_of(client))["p"] == note[5]["node"]
+        await eventually(lambda: bool(decided(cluster, "pod-bound")), within=60)
+        await asyncio.sleep(5)
+        (decision,) = decided(cluster, "pod-bound")
+        assert ((await nodes_of(client))["p"], decision["revision"]) == (decision["facts"]["node"], -1)
         assert len([r for r in cluster.world.notes("send") if r[5] == "pod.bind"]) == 1
 
     simulate(scenario)
@@ -243,8 +244,12 @@ def ranked(name: str, priority: str, cpu: str = "1", **more: Any) -> Object:
     return fresh(name, cpu, priorityClassName=priority, **more)
 
 
+def decided(cluster: Cluster, rule: str) -> list[dict]:
+    return [note[5] for note in cluster.world.notes("decision") if note[5]["rule"] == rule]
+
+
 def preempted(cluster: Cluster) -> list[str]:
-    return [note[5]["pod"] for note in cluster.world.notes("preempted")]
+    return [each["subject"].removeprefix("Pod/") for each in decided(cluster, "pod-preempted")]
 
 
 def test_a_pod_of_lower_priority_makes_room() -> None:

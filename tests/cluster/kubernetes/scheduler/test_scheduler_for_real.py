@@ -113,9 +113,10 @@ def test_two_that_both_decide_bind_each_pod_once(rng: int, monkeypatch: pytest.M
         await eventually(lambda: len(homes) == 12, within=30, what="all are bound")
         await asyncio.sleep(5)
         assert not following.done()
-        bound = [note[5]["pod"] for note in real.world.notes("bound")]
+        notes = [note for note in real.world.notes("decision") if note[5]["rule"] == "pod-bound"]
+        bound = [note[5]["subject"].removeprefix("Pod/") for note in notes]
         assert sorted(bound) == sorted(f"default/p{i}" for i in range(12)), "each was bound by one of them, and once"
-        assert len({note[2] for note in real.world.notes("bound")}) == 2, "both took part"
+        assert len({note[2] for note in notes}) == 2, "both took part"
         refused = [r for r in real.world.notes("send") if r[5] == "pod.bind"]
         assert len(refused) > 12, "they met"
         following.cancel()
