@@ -14,5 +14,6 @@ The contract:
 `sim/` implements this on virtual time from one seed, `proc/` with OS processes, ZeroMQ and files. `tests/conformance`
 runs the same tests on both. `wire` packs messages, and `rpc`, `rpc_batching` and `stream` build requests and streams on
 the bus. `refusals` ends those at once whose server's process has ended on a running machine. `retransmission` gives
-the store's members the stalls of TCP. `decisions` is the form in which a component records why it has acted.
+the store's members the stalls of TCP. `decisions` is the form in which a component records why it has acted,
+`hindrances` records what the rules of faults have hit, and `reasons` lists all events that explain something.
 """

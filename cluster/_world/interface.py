@@ -125,6 +125,9 @@ class World(Protocol):
     async def journal(self) -> Sequence[Record]:
         """Everything that was recorded so far, causes before effects."""
 
+    def note_fault(self, event: str, data: Mapping[str, Any]) -> None:
+        """Keeps a note about a fault as its user has stated it. It is no part of the journal."""
+
     def hosts(self) -> Sequence[Address]:
         """Sorted names of all hosts that were started and not removed."""
 

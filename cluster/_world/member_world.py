@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from cluster._base import cluster_names as names
 from cluster._world.faults import Rule
@@ -101,6 +102,9 @@ class MemberWorld:
         if record[4] in (SEND, DELIVER, DROP):
             record = (*record[:6], self._inward(record[6]), *record[7:])
         return (*record[:2], self._inward(record[2]), *record[3:])
+
+    def note_fault(self, event: str, data: Mapping[str, Any]) -> None:
+        self.whole.note_fault(event, {**data, "cluster": self.cluster})
 
     def hosts(self) -> Sequence[Address]:
         return sorted(map(self._inward, self.whole.hosts()))

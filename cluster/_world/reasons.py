@@ -1,4 +1,4 @@
-"""The events of the journal that explain something. They are kept at every level of the journal, and longer."""
+"""The events of the journal that explain something. A cluster keeps them longer than its messages."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ WITNESSED = "witnessed"
 note of an apiserver that died, or gave up, before the store had answered its write."""
 UNANSWERED = "unanswered-write"
 """The `Change` that a write would make, whose outcome is unknown. Its revision is the one that it was to replace."""
+STRUCK, STRUCK_AGAIN, UNDONE = "struck", "struck-again", "undone"
+"""The events of `World.note_fault`. There, a "heal" without a rule ends all faults."""
 
 OF_PROCESSES = ("boot", "crash", "exit", "exited", "pause", "resume", "poweroff", "poweron", "remove", "wipe")
 OF_FAULTS = ("heal", "expire", HINDERED, AWAITS_RETRANSMISSION)

@@ -228,10 +228,12 @@ class RunningCluster:
 
 
 @asynccontextmanager
-async def opened(name: str, seed: int = 0) -> AsyncIterator[RunningCluster]:
+async def opened(name: str, seed: int = 0, typed: str = "") -> AsyncIterator[RunningCluster]:
     """Gives a command the nearest cluster of that name. What the command injects stays in force."""
     async with Session(name, observer=True) as session:
-        yield RunningCluster(LiveContext(session, seed), attends=False)
+        context = LiveContext(session, seed)
+        context.typed = typed
+        yield RunningCluster(context, attends=False)
 
 
 def warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:

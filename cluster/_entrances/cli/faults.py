@@ -4,6 +4,7 @@ timeline on the running cluster, and leaves it in force; `faults` lists the faul
 from __future__ import annotations
 
 import errno
+import shlex
 import sys
 import time
 from collections import Counter
@@ -74,7 +75,9 @@ def _tidy(text: str) -> str:
 
 
 def _opened(name: str) -> AbstractAsyncContextManager[RunningCluster]:
-    return opened(name, Random().getrandbits(32))
+    context = click.get_current_context(silent=True)
+    words = context.meta.get("typed", ()) if context else ()
+    return opened(name, Random().getrandbits(32), shlex.join(words))
 
 
 async def _names(running: RunningCluster, words: Sequence[str]) -> list[str]:

@@ -61,6 +61,7 @@ class LazyGroup(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         if args and args[0] in COMMANDS.keys() - _PORTABLE and not {"-h", "--help"} & set(args):
             require_linux()
+        ctx.meta["typed"] = tuple(args)
         return super().resolve_command(ctx, args)
 
 

@@ -176,6 +176,8 @@ class RunContext:
     bundle_numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
     custody: Custody | None = None
     """Keeps the faults of this context apart from those of others, in a cluster that was up already."""
+    typed: str = ""
+    """The command that injects the faults of this context, as its user has typed it."""
 
     @property
     def is_shared(self) -> bool:

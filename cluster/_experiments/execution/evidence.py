@@ -101,6 +101,7 @@ def confirm_faults(
         if result is None or fault.error:
             found.append(fault)
             continue
+        fault = replace(fault, passing_rules=_passing_rules(fault, result))
         if result.absences:
             fault = replace(fault, absences=tuple(result.absences))
         match result.evidence:
@@ -136,6 +137,11 @@ def confirm_faults(
     acknowledged = {r[5]["rule"] for r in host_events if r[4] == "acknowledged"}
     found = [_with_acknowledgements(_with_unreached(fault, unreached), acknowledged) for fault in found]
     return list(with_absences(found, records))
+
+
+def _passing_rules(fault: InjectedFault, result: ActionResult) -> tuple[str, ...]:
+    ids = dict.fromkeys((*result.installed, *result.rules))
+    return tuple(id for id in ids if id not in fault.rules)
 
 
 def _with_acknowledgements(fault: InjectedFault, rules: set[str]) -> InjectedFault:

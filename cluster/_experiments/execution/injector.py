@@ -20,6 +20,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.cluster_setup import RESHAPING_ACTIONS, check_supported
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import link_of, rule_links
+from cluster._experiments.execution.fault_notes import note_fault
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.containers import ON_PODS
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
@@ -68,7 +69,10 @@ def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
 async def act(action: ActionContext) -> ActionResult:
     """Carries out an action. One that fails half way is undone; if that fails too, `half_done` keeps its undo."""
     custody = action.context.hub.custody
-    return await (custody.carry_out(action, partial(_act_in_cluster, action)) if custody else _act_in_cluster(action))
+    since = action.context.world.time()
+    result = await (custody.carry_out(action, partial(_act_in_cluster, action)) if custody else _act_in_cluster(action))
+    note_fault(action, result, since)
+    return result
 
 
 async def _act_in_cluster(action: ActionContext) -> ActionResult:
@@ -162,6 +166,8 @@ async def undo(result: ActionResult) -> None:
         async with asyncio.timeout(UNDO_TIMEOUT):
             await result.undo()
         result.undo = None
+        if result.on_undone is not None:
+            result.on_undone()
 
 
 class Injector:

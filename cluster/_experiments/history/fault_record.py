@@ -84,3 +84,5 @@ class FaultRecord:
     """When the hosts that it has ended or stopped did not run. It is None until the journal has been read."""
     text: str = ""
     """What was done, if `name` does not say it: the description of a named entry, or a command as it was typed."""
+    passing_rules: tuple[str, ...] = ()
+    """The rules besides `rules` that it has installed for a moment, such as the one that restarts a container."""

@@ -8,7 +8,11 @@ from functools import cache, partial
 
 from cluster._base.cluster_names import HUB, cluster_of, seen_from
 from cluster._experiments.history.run import InjectedFault, MemberRecord, Run
+from cluster._world.hindrances import HINDERED
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, SEND, Record
+
+_NAMED_BY_WORLD = {"stalled": (), "api": ("dst",)}
+"""In these hindrances the other ends come from a component, which has its member's names already."""
 
 
 def of_cluster(run: Run, name: str) -> Run:
@@ -24,9 +28,9 @@ def of_cluster(run: Run, name: str) -> Run:
         run,
         meta=replace(run.meta, machines=machines, federation={}),
         operations=tuple(each for each in run.operations if cluster_of_client(run, each.client) == name),
-        strikes=tuple(_renamed_fault(fault, run.meta.machines, rename) for fault in run.strikes),
+        strikes=tuple(renamed_fault(fault, run.meta.machines, rename) for fault in run.strikes),
         records=JOURNAL_SPOOLING.derive(
-            run.records, (_renamed_record(r, rename) for r in run.records if owner(r[2]) == name)
+            run.records, (renamed_record(r, rename) for r in run.records if owner(r[2]) == name)
         ),
         members={},
     )
@@ -42,7 +46,7 @@ def cluster_of_client(run: Run, client: str) -> str:
     return str(clients.get(client) or clients.get(client.rpartition(".")[0], HUB))
 
 
-def _renamed_fault(fault: InjectedFault, hosts: Container[str], rename: Callable[[str], str]) -> InjectedFault:
+def renamed_fault(fault: InjectedFault, hosts: Container[str], rename: Callable[[str], str]) -> InjectedFault:
     def if_named(word: str) -> str:  # a link may also name a folder, a user, a verb or an effect
         return rename(word) if word in hosts or word in fault.targets else word
 
@@ -59,7 +63,10 @@ def _renamed_fault(fault: InjectedFault, hosts: Container[str], rename: Callable
     )
 
 
-def _renamed_record(record: Record, rename: Callable[[str], str]) -> Record:
+def renamed_record(record: Record, rename: Callable[[str], str]) -> Record:
     if record[4] in (SEND, DELIVER, DROP):
         return (*record[:2], rename(record[2]), *record[3:6], rename(record[6]), *record[7:])
+    if record[4] == HINDERED:
+        ends = {end: rename(record[5][end]) for end in _NAMED_BY_WORLD.get(record[5]["how"], ("src", "dst"))}
+        record = (*record[:5], {**record[5], **ends})
     return (*record[:2], rename(record[2]), *record[3:])

@@ -71,7 +71,8 @@ def faults_of(injected: Iterable[InjectedFault]) -> list[Fault]:
 
 def _fault(fault: InjectedFault) -> Fault:
     text, subjects = fault.text or fault.name, tuple(dict.fromkeys(_subjects(fault)))
-    return Fault(fault.id, fault.action, text, fault.since, fault.until, fault.effects, fault.rules, subjects)
+    rules = (*fault.rules, *fault.passing_rules)
+    return Fault(fault.id, fault.action, text, fault.since, fault.until, fault.effects, rules, subjects)
 
 
 def _subjects(fault: InjectedFault) -> Iterator[str]:

@@ -19,6 +19,7 @@ from cluster._world.proc.disk.disk import ProcDisk
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.layout import NETWORK_SOCKET
 from cluster._world.proc.network.client import connect, ensure_data_path
+from cluster._world.proc.reason_files import ReasonFile
 from cluster._world.proc.supervisor.control_protocol import ControlClient
 from cluster._world.proc.text_log import EventHook
 from cluster._world.proc.transport.bus import BusOptions, ZmqBus
@@ -113,6 +114,7 @@ def build_host(
         log_event,
         numbered=where.get("numbered", False),
         on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
+        reasons=ReasonFile(where["reasons"]) if where.get("reasons") else None,
     )
     keys = KeyPair.read(Path(settings["key"])) if settings.get("key") else None
     bus = ZmqBus(auth, BusOptions(name, boot, seed, keys, settings.get("batch", False)), network, journal)

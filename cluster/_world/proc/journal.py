@@ -15,8 +15,10 @@ from cluster._base.errors import UsageError
 from cluster._world.journal import Reader, Record, frame, merge
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.os_errors import explain
+from cluster._world.proc.reason_files import ReasonFile
 from cluster._world.proc.supervisor.os_process import many_files
 from cluster._world.proc.text_log import EventHook
+from cluster._world.reasons import REASONS
 
 LEVELS = ("off", "events", "messages")
 GATHER = 0.002
@@ -47,7 +49,9 @@ class Journal:
     """`messages`: whether to record sends, deliveries and drops; callers check it before they build a record.
 
     `numbered`: full files become NAME.BOOT.old1, .old2 and so on, for `retention.py` to remove. A journal that cannot
-    be written does not end its process: records are dropped, and `on_error` gets cause and remedy."""
+    be written does not end its process: records are dropped, and `on_error` gets cause and remedy.
+
+    The records that explain something also go to `reasons`."""
 
     def __init__(
         self,
@@ -58,6 +62,7 @@ class Journal:
         *,
         numbered: bool = False,
         on_error: Callable[[str], None] = lambda error: None,
+        reasons: ReasonFile | None = None,
     ) -> None:
         if level not in LEVELS:
             raise UsageError(f"unknown journal level {level!r}", remedy=f"one of {', '.join(LEVELS)}")
@@ -68,6 +73,8 @@ class Journal:
         self._log_event = log_event
         self._numbered = numbered
         self._on_error = on_error
+        self._reasons = reasons
+        self._reason_places: list[int] = []
         self._parts = 0
         self._retry_at = 0.0
         self._size = 0
@@ -91,6 +98,8 @@ class Journal:
     def note(self, head: tuple[float, int, str, int], event: str, data: Mapping[str, Any]) -> None:
         """`head`: time, Lamport time, host, boot."""
         if self.events:
+            if event in REASONS:
+                self._reason_places.append(len(self._records))
             self.add((*head, event, dict(data)))
         if self._log_event is not None:
             self._log_event(head[2], event, data)
@@ -98,17 +107,21 @@ class Journal:
     def flush(self) -> None:
         if not self._records:
             return
-        data = b"".join(map(frame, self._records))
+        frames, now = list(map(frame, self._records)), self._records[0][0]
+        places, self._reason_places = self._reason_places, []
         self._records.clear()
         if self._retry_at and time.monotonic() < self._retry_at:
             return
         try:
-            self._write(data)
+            self._write(b"".join(frames))
         except OSError as error:
             with suppress(OSError):
                 os.ftruncate(self._fd, self._size)  # half a record would hide all later ones
             self._retry_at = time.monotonic() + RETRY
             self._on_error(str(explain(error, str(self._path)) or error))
+        if places and self._reasons is not None:
+            with suppress(OSError):  # no check rests on them, and the journal reports a full disk
+                self._reasons.append(b"".join([frames[place] for place in places]), now)
 
     def _write(self, data: bytes) -> None:
         if self._fd < 0 or self._size > self._cap:

@@ -3,6 +3,7 @@
 Below the folder DIR:
 
     VERSION   lock   log/NAME.log   data/NAME/...   boots/NAME   journal/NAME.BOOT   pki/bus/NAME.key
+    reasons/NAME (only in a cluster that lives long)
     faults.json (only while a fault is in the store, such as a cordon)
     run/{control,containers,network,netns}.sock   run/commands-CHECKSUM.sock (of the command servers)
     run/rules.page   run/socket-folder (only if the path of DIR is too long for unix sockets: where they are instead)
@@ -87,6 +88,10 @@ class Layout:
     def journal(self, name: str, boot: int) -> Path:
         world = self.world
         return world.root / "journal" / f"{name if world is self else in_world(self.root.name, name)}.{boot}"
+
+    @property
+    def reasons(self) -> Path:
+        return self.world.root / "reasons"
 
     def _home(self, host: str) -> tuple[Path, str]:
         """Returns the folder of the cluster that a host belongs to, and the host's name there."""

@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from cluster._world.proc import reason_files
 from cluster._world.proc.boots import FORGOTTEN, BootCounter
 from cluster._world.proc.journal import JournalFile, journal_files
 from cluster._world.proc.layout import Layout
@@ -43,6 +44,8 @@ def clear_old(layout: Layout, live: Mapping[str, int], limits: Retention) -> Non
         total += size
         if total > limits.journal_bytes:
             file.path.unlink(missing_ok=True)
+    for name in gone:
+        reason_files.forget(layout.reasons, name)
     BootCounter(layout).forget(gone)
 
 

@@ -23,6 +23,7 @@ from cluster._world.interface import HostStatus, Spec
 from cluster._world.journal import Record, latest_peer
 from cluster._world.member_world import MemberWorld
 from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
+from cluster._world.proc import reason_files
 from cluster._world.proc.host import HostHandle, build_host
 from cluster._world.proc.journal import GATHER, read_all, read_one
 from cluster._world.proc.layout import ON_NODE, Layout
@@ -277,6 +278,9 @@ class ProcWorld:
             raise UsageError(f"the journal is incomplete: {lost['error']}", status=1)
         await asyncio.sleep(2 * GATHER)
         return list(read_all(self.layout))
+
+    def note_fault(self, event: str, data: Mapping[str, Any]) -> None:
+        reason_files.note_fault(self.layout.reasons, self.time(), event, data)
 
     def hosts(self) -> Sequence[Address]:
         return sorted(call_blocking(self.layout.control, "hosts"))

@@ -64,6 +64,7 @@ class SimWorld:
         self.raised: dict[tuple[Address, int], str] = {}
         """By host and boot, the type of the exception with which its component has ended."""
         self.marks = MarkLog()
+        self.fault_notes: list[Record] = []
         self._machines: dict[str, Machine] = {}
         self._components: dict[Address, Component] = {}
         self._killed_tasks: list[SimTask] = []
@@ -122,6 +123,9 @@ class SimWorld:
 
     def time(self) -> float:
         return self.loop.now
+
+    def note_fault(self, event: str, data: Mapping[str, Any]) -> None:
+        self.fault_notes.append((self.time(), 0, "", 0, event, data))
 
     def hosts(self) -> Sequence[Address]:
         return sorted(self._components)
@@ -255,14 +259,18 @@ class SimWorld:
         return [await self.fault(rule, duration=duration) for rule in rules]
 
     async def heal(self, rule_id: str | None = None) -> None:
-        if self.network.rules.heal(rule_id):
-            self.network.rules_changed()
+        self._rules_ended("heal", self.network.rules.heal(rule_id))
 
     async def rules_in_force(self) -> Sequence[Rule]:
         return self.network.rules.rules
 
     def _expire(self) -> None:
-        if self.network.rules.expire(self.time()):
+        self._rules_ended("expire", self.network.rules.expire(self.time()))
+
+    def _rules_ended(self, event: str, rules: Sequence[Rule]) -> None:
+        for rule in rules:
+            self.note_fault(event, {"rule": rule.id})
+        if rules:
             self.network.rules_changed()
 
     # ── hosts of the scenario itself ─────────────────────────────────────────────────────────────────────────

@@ -69,6 +69,7 @@ class ActionResult:
     """The ID under which a running cluster lists a fault that is more than its rules."""
     joint_id: str = field(default="", init=False, compare=False)
     """The ID under which it lists a fault that consists of several rules."""
+    on_undone: Callable[[], None] | None = field(default=None, init=False, repr=False, compare=False)
 
 
 @dataclass(slots=True)
@@ -89,6 +90,7 @@ class ActionContext:
 
     out_of_reach: dict[Hit, None] = field(default_factory=dict, init=False)
     """The notes on hosts that the action names and cannot reach, which become part of its result."""
+    on_installed: Callable[[Sequence[str]], None] | None = field(default=None, init=False)
     on_storing: Callable[[Sequence[str], str], Awaitable[None]] | None = field(default=None, init=False)
 
     @property
@@ -169,6 +171,8 @@ class ActionContext:
         duration = min(self.step.lasting + longer, left) if self.step.lasting else left
         ids = await self.context.world.faults(rules, duration=duration if duration < math.inf else 0.0)
         self.installed.update(zip(ids, rules, strict=True))
+        if self.on_installed is not None:
+            self.on_installed(ids)
         return tuple(ids)
 
     def undo_rules(self, rules: Sequence[str]) -> Undo:

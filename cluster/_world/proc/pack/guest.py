@@ -23,10 +23,12 @@ from cluster._world.proc.pack.bus import GuestBus
 from cluster._world.proc.pack.commons import Commons
 from cluster._world.proc.pack.disk import GuestDisk
 from cluster._world.proc.pack.loop import GuestLoop
+from cluster._world.proc.reason_files import ReasonFile
 from cluster._world.proc.transport.bus import BusOptions
 
 FILE_BYTES = 128_000
 """Of a guest's log, and of its journal in a cluster that lives long: there are thousands of them."""
+REASON_BYTES = 32_000
 _GATHER = 0.1
 """Seconds for which a guest of such a cluster collects records, so that a request and its answer share one write. A
 guest that is killed still writes them; only a crash of the pack loses them."""
@@ -101,6 +103,7 @@ class Guest:
             text_log.event_hook(name, self._log, self._log_file),
             numbered=where["numbered"],
             on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
+            reasons=ReasonFile(where["reasons"], REASON_BYTES) if where.get("reasons") else None,
         )
         if where["numbered"]:
             self._journal.gather = _GATHER

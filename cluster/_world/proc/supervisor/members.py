@@ -9,6 +9,7 @@ from typing import Any
 
 from cluster._base.cluster_names import split
 from cluster._base.config import parse
+from cluster._world.proc import reason_files
 from cluster._world.proc.journal import journal_files
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.leftovers import clear_leftovers
@@ -54,6 +55,9 @@ class Members:
         for file in journal_files(supervisor.layout.root / "journal"):  # and may count its boots from 1 again
             if split(file.host)[0] == name:
                 file.path.unlink(missing_ok=True)
+        for host in reason_files.hosts_in(supervisor.layout.reasons):
+            if split(host)[0] == name:
+                reason_files.forget(supervisor.layout.reasons, host)
         member, lock = self._held.pop(name)
         await asyncio.to_thread(clear_leftovers, member.root)
         supervisor.layout.unlink(member)

@@ -20,6 +20,7 @@ from cluster._world.host import VOLATILE
 from cluster._world.proc import text_log
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.reason_files import ReasonFile, note_fault
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.retention import Retention, clear_old
 from cluster._world.proc.supervisor.broadcast import Broadcaster, FaultRegistry
@@ -63,6 +64,7 @@ class Supervisor:
             text_log.configure(SUPERVISOR, self.config.log_level, str(self.layout.log(SUPERVISOR))),
             numbered=self.config.retention,
             on_error=self._journal_failed,
+            reasons=self._begin_reasons() if self.config.retention else None,
         )
         journal.attach(asyncio.get_running_loop())
         self.event_log = EventLog(self.time, boot, journal)
@@ -81,6 +83,14 @@ class Supervisor:
         """By pid: the end of a process may be reported together with its start."""
         self.on_change: Callable[[HostRecord, str], None] = lambda record, event: None
         """The supervisor calls this after each change of a host's state, and after its removal."""
+
+    def _begin_reasons(self) -> ReasonFile:
+        """Notes that the faults of the cluster's earlier life are over, and returns the supervisor's own file."""
+        folder = self.layout.reasons
+        with suppress(OSError):
+            folder.mkdir(exist_ok=True)
+        note_fault(folder, self.time(), "heal", {"rule": None})
+        return ReasonFile(folder / SUPERVISOR)
 
     # ── hosts ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -179,6 +189,7 @@ class Supervisor:
                 "level": self.config.journal,
                 "cap": self.config.journal_bytes,
                 "numbered": self.config.retention,
+                "reasons": str(self.layout.reasons / record.name) if self.config.retention else "",
             },
             "sync_in_thread": self.config.sync_in_thread,
             "batch": self.config.batch,

@@ -1,0 +1,58 @@
+"""Gathers what a cluster has recorded for `capstan why`. It asks no process, so it needs no quorum and no apiserver."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cluster._base.cluster_names import HUB, cluster_of, split
+from cluster._entrances.admin.session import load_spec
+from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.standing import evidence_of_world
+from cluster._kubernetes.topology import placements, upstream_programs
+from cluster._world.journal import JOURNAL_SPOOLING
+from cluster._world.member_world import MemberWorld
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.reason_files import FAULTS, hosts_in, read_latest
+from cluster._world.proc.supervisor.event_log import SUPERVISOR
+from cluster._world.proc.world import ProcWorld
+from cluster._world.reasons import REASONS
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.context import RunContext
+
+CONTROL_PLANE_BYTES, WORKER_BYTES, FAULT_BYTES = 4_000_000, 1_500_000, 500_000
+"""So much is read at most, so that an answer takes no longer on a cluster that is old and busy."""
+
+
+def evidence_of_cluster(layout: Layout) -> Evidence:
+    """Reads the folder of a cluster of processes, which may be stopped. Raises UsageError if it holds no cluster."""
+    spec, folder, cluster = load_spec(layout.root), layout.reasons, layout.member or HUB
+    hosts = {host for host in hosts_in(folder) if cluster_of(host) == cluster} - {SUPERVISOR}
+    on_workers = {host for host in hosts if split(host)[1].startswith(("kubelet-", "proxy-"))}
+    parts = (
+        read_latest(folder, (FAULTS, SUPERVISOR), FAULT_BYTES),
+        read_latest(folder, sorted(hosts - on_workers), CONTROL_PLANE_BYTES),
+        read_latest(folder, sorted(on_workers), WORKER_BYTES),
+    )
+    records = [record for part in parts for record in part.records]
+    machines = {placed.name: placed.machine for placed in placements(spec)}
+    latest = max((record[0] for record in records), default=0.0)
+    evidence = evidence_of_world(records, machines, max(time.time(), latest), cluster)
+    return replace(evidence, foreign=upstream_programs(spec), since=max(part.since for part in parts))
+
+
+def evidence_of_context(context: RunContext) -> Evidence:
+    """Does the same for a cluster that is up, in either world."""
+    world = context.world
+    if isinstance(world, ProcWorld):
+        return evidence_of_cluster(world.layout)
+    from cluster._world.sim import SimWorld  # commands do without the simulator
+
+    whole, cluster = (world.whole, world.cluster) if isinstance(world, MemberWorld) else (world, HUB)
+    assert isinstance(whole, SimWorld)
+    records = [*JOURNAL_SPOOLING.select(whole.network.records, REASONS), *whole.fault_notes]
+    hosts = (host for name, host in whole.network.hosts.items() if cluster_of(name) == cluster)
+    machines = {split(host.name)[1]: split(host.machine.name)[1] for host in hosts}
+    return evidence_of_world(records, machines, whole.time(), cluster)

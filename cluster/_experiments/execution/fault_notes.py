@@ -1,0 +1,42 @@
+"""Tells the world of each fault, since a cluster that stands by itself has no run's log. `why/standing.py` reads it."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from cluster._experiments.execution.evidence import directions_of
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._world.reasons import STRUCK, STRUCK_AGAIN, UNDONE
+
+_DECIDING_ARGS = ("way", "disk", "unsynced", "probability", "kinds")
+"""The effects of a fault depend on these. Other arguments may hold the values of Secrets."""
+
+
+def note_fault(action: ActionContext, result: ActionResult, since: float) -> None:
+    """Notes a fault that began at the world's time `since`, and later its further rules and its end."""
+    if not ACTIONS[action.step.action].is_fault:
+        return
+    hub = action.context.hub
+    data = {
+        "id": result.id or result.joint_id,
+        "action": action.step.action,
+        "name": result.name,
+        "text": hub.typed,
+        "since": since,
+        "lasts": result.undo is not None,
+        "repeats": result.is_loop,
+        "planned": action.step.lasting,
+        "targets": result.targets,
+        "args": {name: result.args[name] for name in _DECIDING_ARGS if name in result.args},
+        "rules": result.rules,
+        "installed": list(result.installed),
+        "directions": directions_of(result),
+        "evictions": [(each.pod, each.node, each.evicted) for each in result.evictions],
+        "objects": result.objects,
+        "ends_containers": result.losses is not None,
+    }
+    hub.world.note_fault(STRUCK, data)
+    which = {"name": result.name, "since": since}
+    action.on_installed = lambda rules: hub.world.note_fault(STRUCK_AGAIN, {**which, "rules": rules})
+    result.on_undone = partial(hub.world.note_fault, UNDONE, which)
