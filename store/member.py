@@ -370,7 +370,8 @@ class Member:
         self._leads = change.term if leads else 0
         if leads:
             self.term_guard.start_term(change.term)
-        self.host.note("role", {"term": change.term, "role": str(change.role), "leader": change.leader})
+        role = {"term": change.term, "role": str(change.role), "leader": change.leader}
+        self.host.note("role", {**role, "explained": type(self.node) is Node})  # a student's Raft gives no reasons
         self.role_changed_at = self._now()
         self._maintenance.on_role_change(leads, self.role_changed_at)
 

@@ -112,6 +112,8 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
 
 
 def level_of(event: str, data: Data) -> int:
+    if data.get("explained"):  # a decision says the same, with its reason
+        return DEBUG
     found = EVENTS.get(event)
     if found is not None:
         return found[0]

@@ -101,6 +101,11 @@ class Router:
         self.observe(found)
         return found
 
+    async def log_outline(self, member: Address, timeout: float) -> dict[str, Any]:
+        """Returns `last`, `commit` and `terms` of a Raft member's log, as in store/server/trace.py."""
+        outline: dict[str, Any] = await self._rpc.call(member, "store.log", [], timeout=timeout)
+        return outline
+
     def observe(self, found: MemberStatus) -> None:
         """Take over members and leader from a status. Not with the engine `eventual`: its revisions differ between
         replicas, so a client stays with those that it has."""

@@ -4,6 +4,7 @@ The raft node decides which membership changes are valid. This service also refu
 would answer (etcd: --strict-reconfig-check).
 
     store.status          []                    a `MemberStatus` (store/client/router.py)
+    store.log             []                    {last, commit, terms} of the log (store/server/trace.py)
     store.member.list     []                    (leader, its term, commit, last index, rows of a `MemberInfo`:
                                                 store/client/admin.py)
     store.member.add      [term, name]          [] once it is committed, as a learner
@@ -36,6 +37,7 @@ from store.server.commands import ArraySchema, bad_request
 from store.server.interface import RaftMember
 from store.server.state_machine import StateMachine
 from store.server.storage import Storage
+from store.server.trace import term_starts
 
 REMEMBERED = 1000
 """The latest requests, by which second copies are recognized."""
@@ -69,6 +71,7 @@ class AdminService:
 
     def register(self, rpc: Rpc) -> None:
         rpc.serve_fast("store.status", self.status)
+        rpc.serve_fast("store.log", self._log_outline)
         for kind, work in (
             ("store.member.list", self.list_members),
             ("store.member.add", self.add),
@@ -121,6 +124,10 @@ class AdminService:
                 storage.log.count,
             )
         )
+
+    def _log_outline(self, request: Request, answer: Responder) -> None:
+        status = self._node.status()
+        answer.ok({"last": status.last, "commit": status.commit, "terms": term_starts(self._node)})
 
     async def list_members(self, request: Request) -> Any:
         """As the leader sees them. `role`: voter, learner, or leaving (until a joint configuration is left)."""

@@ -3,14 +3,30 @@
 from __future__ import annotations
 
 import asyncio
+from bisect import bisect_left
 
 from cluster._world.host import Host
 from store.raft.node import Node
 from store.snapshot.files import SnapshotFiles
 
+_MOST_TERMS = 8
+
+
+def term_starts(node: Node) -> list[tuple[int, int]]:
+    """Returns (index, term) of the first entry that the log has of each of its latest terms, in the log's order."""
+    status = node.status()
+    first, last = max(1, status.first - 1), status.last
+    starts: list[tuple[int, int]] = []
+    while last >= first and len(starts) < _MOST_TERMS:
+        term = node.term_at(last)
+        start = first + bisect_left(range(first, last), term, key=node.term_at)
+        starts.insert(0, (start, term))
+        last = start - 1
+    return starts
+
 
 class LogPositionTrace:
-    """Every `interval` seconds, if anything has changed: log {term, last, commit, applied, snapshot}."""
+    """Every `interval` seconds, if anything has changed: log {term, last, commit, applied, snapshot, terms}."""
 
     def __init__(self, host: Host, interval: float, node: Node, snapshots: SnapshotFiles) -> None:
         self._host = host
@@ -18,6 +34,8 @@ class LogPositionTrace:
         self._node = node
         self._snapshots = snapshots
         self._noted: dict[str, int] = {}
+        self._last_term = 0
+        self._terms: list[tuple[int, int]] = []
 
     def start(self) -> None:
         """The first note is made now."""
@@ -29,7 +47,10 @@ class LogPositionTrace:
             "applied": status.applied,
             "snapshot": snapshot.index if snapshot is not None else 0,
         }
+        last_term = self._node.term_at(status.last)
+        if last_term != self._last_term:  # by Log Matching, the earlier terms cannot change without it
+            self._last_term, self._terms, self._noted = last_term, term_starts(self._node), {}
         if position != self._noted:
             self._noted = position
-            self._host.note("log", position)
+            self._host.note("log", {**position, "terms": self._terms})
         asyncio.get_running_loop().call_later(self._interval, self.start)

@@ -122,6 +122,17 @@ def test_a_phone_never_scrolls_sideways(browser: Browser, pages: Path, name: str
     assert browser.ask("document.documentElement.clientWidth") == 390
 
 
+def test_one_step_overwrites_the_entries_of_a_cut_off_leader(browser: Browser, pages: Path) -> None:
+    browser.open(pages / "store.html", READY)
+    browser.ask("capstan.View.point(capstan.State.events.find(([, text]) => text.includes('about to lose'))[0])")
+    assert show(browser, "#raft-logs .conflicting")["width"] >= 20
+    entry, _, state = browser.ask("document.querySelector('#raft-logs .conflicting').title").partition(" of ")
+    assert state == "term 1, conflicting"
+    browser.key("n")
+    browser.until(f"document.querySelector('#raft-logs [title=\"{entry} of term 2, committed\"]')")
+    assert browser.ask("document.querySelectorAll('#raft-logs .conflicting').length") == 0
+
+
 def test_dark_and_light_differ(browser: Browser, pages: Path) -> None:
     background = "getComputedStyle(document.body).backgroundColor"
     browser.open(pages / "store.html", READY)

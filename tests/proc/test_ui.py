@@ -148,6 +148,7 @@ def test_cut_the_leader_off_and_leave_with_a_scenario(tab, ui):
     tab.sees("#sides .tone-ok .count-ok")
     tab.sees("#sides .tone-fail .count-fail")
     tab.sees("#sides .tone-fail .count-unknown")  # stale reads
+    tab.until("new Set([...document.querySelectorAll('#store .commit-index')].map((c) => c.textContent)).size > 1")
     tab.press("#heal-all")
     tab.sees("#last-cut", "Minority: 1 of 3")
     assert ui.broken() == []

@@ -35,6 +35,7 @@ from cluster._world.proc.journal_tail import JournalTail
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.world import STATES
 from cluster._world.rpc import Rpc
+from store.client.client import StoreClient
 
 TICK = 0.1
 """Seconds between two looks at the journals."""
@@ -274,6 +275,8 @@ class Connection:
                 with suppress(StatusError):
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]
+                    if picture.engine == "raft" and isinstance(store, StoreClient):
+                        fields |= await store.router.log_outline(name, STATUS_TIMEOUT)
             self._picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
             picture.catching_up = not found.is_set()  # on a busy machine it may not answer at first
             picture.member(self.world.time(), name, **fields)

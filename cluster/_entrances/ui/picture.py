@@ -122,7 +122,7 @@ class Picture:
     def member(self, now: float, name: str, **fields: Any) -> None:
         member = self._members.setdefault(name, {"role": "silent", "term": 0, "leader": "", "last": 0, "commit": 0})
         led, machine = member["role"] == "leader", self.machine_of.get(name, "")
-        member.update({key: value for key, value in fields.items() if key in member})
+        member.update({key: value for key, value in fields.items() if key in member or key == "terms"})
         if member["commit"] > self._commits[-1][1]:
             self._commits.append((now, member["commit"]))
         while len(self._commits) > 1 and self._commits[1][0] <= now - _LAG_SECONDS:

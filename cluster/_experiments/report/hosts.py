@@ -36,6 +36,8 @@ class HostTimeline:
     elections: list[tuple[float, str, str, str]] = field(default_factory=list)
     cached: list[tuple[float, int, int]] = field(default_factory=list)
     notes: list[tuple[float, str, Mapping[str, Any]]] = field(default_factory=list)
+    log_terms: list[tuple[float, list[tuple[int, int]]]] = field(default_factory=list)
+    """Each change of the terms in a member's log, as (time, [(index of the term's first entry, term)])."""
 
     @property
     def component(self) -> str:
@@ -93,10 +95,16 @@ def _add_record(host: HostTimeline, record: Record) -> None:
         numbers = [data.get(name, 0) for name in ("term", "last", "commit", "applied", "snapshot")]
         if all(type(number) is int for number in numbers):
             host.logs.append((time, *numbers))
+            _add_log_terms(host, time, data.get("terms"))
     elif event == "cached" and type(data.get("revision")) is int:
         host.cached.append((time, data["revision"], record[1]))
     elif event != "write":
         host.notes.append((time, event, data))
+
+
+def _add_log_terms(host: HostTimeline, time: float, terms: Any) -> None:
+    if terms is not None and (not host.log_terms or host.log_terms[-1][1] != terms):
+        host.log_terms.append((time, terms))
 
 
 def _order(host: HostTimeline) -> tuple[int, str, int, str]:

@@ -126,6 +126,7 @@ def report_in_pieces(
         "members": [host for host in timelines if host.member and (host.roles or host.life)],
         "hosts": len(timelines),
         "roles": any(host.roles for host in timelines),
+        "log_terms": any(host.log_terms for host in timelines),
         "logs": any(host.logs for host in timelines),
         "terms": hosts.leaders_by_term(timelines),
         "records": len(run.records),

@@ -281,6 +281,7 @@ def _host(host: HostTimeline) -> dict[str, Any]:
         "life": host.life,
         "roles": host.roles,
         "logs": host.logs,
+        "logTerms": host.log_terms,
         "offices": host.elections,
         "cached": host.cached,
         "notes": [[time, event, text_of(data)] for time, event, data in host.notes],

@@ -25,6 +25,7 @@ SCRIPTS = (
     "overview.js",
     "operations.js",
     "charts.js",
+    "log_cells.js",
     "raft.js",
     "causes.js",
     "spacetime.js",
@@ -63,7 +64,7 @@ def script(*names: str) -> Markup:
 
 @cache
 def style() -> Markup:
-    return Markup("\n".join((plotter()[1], *map(asset, ("theme.css", "page.css", "map.css")))))
+    return Markup("\n".join((plotter()[1], *map(asset, ("theme.css", "page.css", "map.css", "log_cells.css")))))
 
 
 @cache

@@ -212,7 +212,7 @@ class Elector:
         while True:
             await self._acquire()
             record(host, self.candidate.acquisition(subject, host.name, beginning))
-            self._note("leader")
+            self._note("leader", explained=True)
             self._announce()
             if await self._while_leading(work):
                 await self._release()
@@ -220,7 +220,7 @@ class Elector:
             self._host.mark("leadership-lost")
             record(host, self.candidate.loss(subject, self._client.server, asyncio.get_running_loop().time()))
             beginning = Earlier("", subject, "lease-lost")
-            self._note("standby")
+            self._note("standby", explained=True)
             self.candidate = self._new_candidate(self._new_identity())
 
     async def _acquire(self) -> None:
@@ -325,5 +325,6 @@ class Elector:
             return
         record(self._host, Decision(self._subject, "lease-released"))
 
-    def _note(self, role: str) -> None:
-        self._host.note("role", {"name": self._name, "role": role, "holder": holder_of(self.candidate.observed)})
+    def _note(self, role: str, *, explained: bool = False) -> None:
+        holder = holder_of(self.candidate.observed)
+        self._host.note("role", {"name": self._name, "role": role, "holder": holder, "explained": explained})

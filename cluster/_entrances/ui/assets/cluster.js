@@ -16,6 +16,7 @@ function Store() {
   const members = all("member/");
   const newest = Math.max(0, ...members.map(([, member]) => member.commit));
   const movable = shown().cluster?.engine === "raft" && !shown().labs?.["store-0"];
+  const drawLogs = (element) => element && LogCells.draw(element, [members.map(([id, member]) => ({ ...member, name: id }))]);
   return html`<${Card} id="store" title="Members of the store">
     <${Table} label="Members of the store" columns=${["Member", "Role", "Term", "Log", "Commit", "Behind", "Lead"]}>
       ${members.map(([id, { role, term, last, commit, lags }]) => html`<tr key=${id}>
@@ -25,6 +26,7 @@ function Store() {
         <td>${movable && role === "follower" && html`<${Strike} class="quiet" entry=${{ moveLeader: id }} aria-label="Move here: ${id}">Move here<//>`}</td>
       </tr>`)}
     <//>
+    <div class="log-cells" tabindex="0" role="group" aria-label="Logs of the members" ref=${drawLogs} />
   <//>`;
 }
 

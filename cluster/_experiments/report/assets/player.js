@@ -79,25 +79,15 @@ const Player = {
 
   members(time) {
     const members = State.members(time);
-    // Bars start a little before the lowest applied index, so that differences between members are visible.
-    const range = ({ cluster }) => {
-      const known = members.filter((m) => m.last !== null && m.cluster === cluster);
-      const highest = Math.max(1, ...known.map((m) => m.last));
-      const lowest = Math.min(highest, ...known.map((m) => m.applied));
-      return [Math.max(0, Math.floor(lowest - Math.max(4, highest - lowest))), highest];
-    };
+    Raft.showLogs(members);
     $("state-members").replaceChildren(...members.map((m) => el("div", { class: `member ${m.role} ${m.life}` },
       el("div", { class: "head" }, el("strong", {}, m.name), el("span", { class: "pill" }, m.life === "paused" ? `${m.role}, paused` : m.role)),
       el("div", { class: "small" }, m.life === "down" ? "down" : !Raft.roles ? "no leader, no terms: every replica answers on its own" : `term ${m.term}, ${m.leader ? `leader: ${m.leader}` : "knows no leader"}`),
-      m.last === null ? (Raft.roles ? el("div", { class: "small" }, "log not recorded") : "") : this.log(m, ...range(m)))));
+      m.last === null ? (Raft.roles ? el("div", { class: "small" }, "log not recorded") : "") : this.log(m))));
   },
 
-  log(m, base, highest) {
-    const bar = (value, look) => el("span", { class: look, style: `width:${(100 * Math.max(0, value - base)) / (highest - base || 1)}%` });
-    return el("div", {},
-      el("div", { class: "log", title: `snapshot ${m.snapshot}, applied ${m.applied}, commit ${m.commit}, last ${m.last}` },
-        bar(m.last, "last"), bar(m.commit, "commit"), bar(m.applied, "applied")),
-      el("div", { class: "small" }, `last ${m.last}, commit ${m.commit}, applied ${m.applied}${m.snapshot ? `, snapshot to ${m.snapshot}` : ""}`));
+  log(m) {
+    return el("div", { class: "small" }, `last ${m.last}, commit ${m.commit}, applied ${m.applied}${m.snapshot ? `, snapshot to ${m.snapshot}` : ""}`);
   },
 
   nodes(time) {

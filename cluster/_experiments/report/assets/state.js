@@ -19,6 +19,7 @@ const State = {
     for (const band of head.bands) events.push([band.since, `fault ${band.name} begins`], [band.until, `fault ${band.name} ends`]);
     for (const host of head.hosts) {
       for (const [time, term, role] of host.roles) if (role === "leader") events.push([time, `${host.name} becomes leader of term ${term}`]);
+      events.push(...Raft.overwrites(host));
       for (const [time, state] of host.life) if (time > 0) events.push([time, `${host.name} is ${state}`]);
     }
     for (const node of this.nodes) {
@@ -103,6 +104,7 @@ const State = {
         commit: log ? log[3] : null,
         applied: log ? log[4] : null,
         snapshot: log ? log[5] : null,
+        terms: lastBefore(host.logTerms, time)?.[1],
       };
     });
   },
