@@ -15,7 +15,7 @@ from cluster._kubernetes.api.views import pod_node
 from cluster._kubernetes.apiserver.aspects import changed_aspects
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.storage.objects import ObjectWrite
-from cluster._kubernetes.apiserver.storage.watch_cache import WatchCacheEvent
+from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache, WatchCacheEvent
 from cluster._world.decisions.values import CHANGE, Change, WriterKind
 from cluster._world.host import Host
 from cluster._world.reasons import UNANSWERED, WITNESSED
@@ -31,8 +31,9 @@ _MAX_AGENT = 64
 
 
 class ChangeNotes:
-    def __init__(self, host: Host) -> None:
+    def __init__(self, host: Host, cache: WatchCache) -> None:
         self._host = host
+        self._cache = cache
         self._unanswered: set[tuple[str, str]] = set()
         """The objects, of any kind, whose next change this apiserver witnesses because its own write got no answer."""
 
@@ -42,8 +43,10 @@ class ChangeNotes:
     def unanswered(self, write: ObjectWrite, old: Object | None, call: Call) -> None:
         if len(self._unanswered) >= MAX_UNANSWERED:
             self._unanswered.clear()
-        if self._note(UNANSWERED, write, old, write.expected, call):
-            self._unanswered.add((write.kind.key, write.key))
+        kind = write.kind.key
+        if self._note(UNANSWERED, write, old, write.expected, call) and kind not in WITNESSED_KINDS:
+            self._unanswered.add((kind, write.key))
+            self.witness(self._cache.changes_from(kind, write.key, write.expected))  # the watch may have been faster
 
     def witness(self, events: Iterable[WatchCacheEvent]) -> None:
         rows = []

@@ -10,7 +10,6 @@ object is therefore decided again on the store's (Kubernetes: GuaranteedUpdate).
 
 from __future__ import annotations
 
-from asyncio import CancelledError
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -391,8 +390,8 @@ class WriteVerbs:
         """Sends a write to the store, and notes what has come of it."""
         try:
             written = await self._storage.commit(write, call.time_left())
-        except (StatusError, CancelledError) as error:
-            if isinstance(error, CancelledError) or not error.definite:
+        except BaseException as error:  # a request is cancelled at its deadline
+            if not (isinstance(error, StatusError) and error.definite):
                 self._cacher.change_notes.unanswered(write, old, call)
             raise
         if written.revision:

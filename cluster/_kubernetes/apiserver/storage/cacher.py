@@ -58,7 +58,7 @@ class Cacher:
         self._broadcaster = broadcaster
         self._timeout = timeout
         self._trace = trace
-        self.change_notes = ChangeNotes(host)
+        self.change_notes = ChangeNotes(host, cache)
         self._filled = asyncio.Event()
         self._waiting: list[tuple[int, int, asyncio.Future[None]]] = []
         self._count = 0

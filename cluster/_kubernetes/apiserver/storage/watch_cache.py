@@ -317,6 +317,15 @@ class WatchCache:
             self._pages_expire_at = now + PAGE_LIFETIME
         return changes
 
+    def changes_from(self, kind: str, key: str, revision: int) -> list[WatchCacheEvent]:
+        """Returns the change that has replaced this revision of an object, if the window has it. 0 is no object."""
+        cached = self._kind_cache(kind)
+        current = cached.objects.get(key)
+        if (current.revision if current else 0) == revision:
+            return []
+        own = (change for change in cached.window if change.key == key)
+        return [change for change in own if (change.old.revision if change.old else 0) == revision][-1:]
+
     def _note_readable(self, cached: _KindCache, key: str, at: int, unreadable: str) -> bool:
         """Update the unreadable keys; whether the object can be read."""
         if at > self.revision:
