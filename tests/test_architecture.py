@@ -177,6 +177,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._experiments.history": (
         "cluster._world.faults",
+        "cluster._world.hindrances",
         "cluster._base.address_plan",
         "cluster._world.power",
         "cluster._base.cluster_names",

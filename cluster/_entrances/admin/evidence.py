@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -28,6 +29,16 @@ CONTROL_PLANE_BYTES, WORKER_BYTES, FAULT_BYTES = 4_000_000, 1_500_000, 500_000
 
 def evidence_of_cluster(layout: Layout) -> Evidence:
     """Reads the folder of a cluster of processes, which may be stopped. Raises UsageError if it holds no cluster."""
+    collecting = gc.isenabled()
+    gc.disable()  # records have no cycles, and looking for some would nearly double the time
+    try:
+        return _read(layout)
+    finally:
+        if collecting:
+            gc.enable()
+
+
+def _read(layout: Layout) -> Evidence:
     spec, folder, cluster = load_spec(layout.root), layout.reasons, layout.member or HUB
     hosts = {host for host in hosts_in(folder) if cluster_of(host) == cluster} - {SUPERVISOR}
     on_workers = {host for host in hosts if split(host)[1].startswith(("kubelet-", "proxy-"))}

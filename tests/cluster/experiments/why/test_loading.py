@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster._base.config import ClusterSpec
+from cluster._base.config import ClusterSpec, Timing
 from cluster._base.errors import StatusError
 from cluster._entrances.admin.evidence import evidence_of_context
 from cluster._entrances.admin.running_cluster import RunningCluster
@@ -22,7 +22,7 @@ NODE = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "x"}}
 
 def evidence_after(play):
     async def scenario():
-        cluster = await RunningCluster.simulated(world, ClusterSpec(workers=1))
+        cluster = await RunningCluster.simulated(world, ClusterSpec(workers=1, timing=Timing(store_retransmit=0.2)))
         await play(world, cluster)
         return evidence_of_context(cluster.context)
 
@@ -63,7 +63,7 @@ def test_a_write_that_commits_without_an_answer_is_one_change_with_its_revision(
 def test_a_fault_ends_by_whatever_ends_it_and_owns_only_its_own_effects():
     async def play(world, cluster):
         await cluster.inject({"kill": "proxy-0"}, "")
-        cut = await cluster.inject({"isolate": {"targets": "leader:store", "direction": "in"}}, "")
+        cut = await cluster.inject({"isolate": "leader:store"}, "")
         delay = await cluster.inject({"delay": {"by": "1ms"}}, "")
         await asyncio.sleep(1)
         await world.restart("proxy-0")
