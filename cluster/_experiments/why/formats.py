@@ -37,7 +37,8 @@ def as_data(answer: Answer) -> dict[str, Any]:
 
 def as_mermaid(answer: Answer) -> str:
     """Returns a diagram with a note for each step, and an arrow for each message that a step has heard or missed."""
-    hosts = dict.fromkeys(host for step in answer.steps for host in (*step.peers, step.host))
+    ends = [host for step in answer.steps for message in step.messages for host in (message.sender, message.receiver)]
+    hosts = dict.fromkeys([*(step.host for step in answer.steps), *ends])
     ids = {host: f"h{number}" for number, host in enumerate(hosts or [YOU])}
     lines = [f"{'actor' if host == YOU else 'participant'} {id} as {_mermaid(host)}" for host, id in ids.items()]
     lines.append(f"Note over h0,h{len(ids) - 1}: {_mermaid(answer.headline)}")

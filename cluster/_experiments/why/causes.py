@@ -1,0 +1,258 @@
+"""Follows writes, decisions and their triggers one step back."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import cache, partial
+
+from cluster._experiments.why.answer import YOU, Message, Step
+from cluster._experiments.why.chain import Link, derived, fault_link
+from cluster._experiments.why.change_index import Write, kind_of, name_of
+from cluster._experiments.why.decision_index import STORE, TAKEOVERS, Noted
+from cluster._experiments.why.evidence import Fault
+from cluster._experiments.why.indexes import Indexes
+from cluster._experiments.why.obstacles import Hits, Obstacle, Span, instant
+from cluster._experiments.why.processes import Downtime, component_of
+from cluster._experiments.why.words import change_text, hit_text, title
+from cluster._world.decisions.values import Awaited, Counted, Earlier, Saw, Silence, Started, Struck, Trigger
+from cluster._world.decisions.words import sentence
+
+MAX_ALIKE = 3
+"""Of many pods or hosts in the same situation, so many are followed."""
+
+
+class Causes:
+    """`links_of` returns the links behind the state of an awaited subject at a time."""
+
+    def __init__(self, indexes: Indexes, links_of: Callable[[str, float], Sequence[Link]]) -> None:
+        self.indexes = indexes
+        self._links_of = links_of
+        self._decided: dict[Noted, Link] = {}
+
+    # ── writes ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def written(self, *writes: Write | None) -> list[Link]:
+        return [self._written(write) for write in writes if write is not None]
+
+    def _written(self, write: Write) -> Link:
+        if noted := self.indexes.decisions.behind.get(write):
+            return self.decided(noted)
+        change = write.change
+        before = self.indexes.changes.last(change.subject, change.revision - 1, "spec")
+        is_update = before is not None and before.change.uid == change.uid
+        text = change_text(change, before.change.aspects["spec"] if before and is_update else None)
+        step = Step(
+            write.time, change.writer or write.apiserver, text, "change", change.subject, revision=change.revision
+        )
+        if change.by in ("user", "unknown") and (fault := self.indexes.fault_behind(write)):
+            return derived(replace(step, host=write.apiserver), [fault_link(fault)])
+        if change.by == "user":
+            return Link(write, replace(step, host=YOU, rule="request"), origin="request", clause=f"you {text}")
+        if change.by == "foreign" or change.writer in self.indexes.evidence.foreign:
+            step = replace(step, text=f"{text}; this program records no reasons")
+            return Link(write, step, origin="foreign", clause=f"{step.host} {text}, for reasons of its own")
+        if implied := self._implied(write):
+            return Link(write, step, partial(self.written, implied))
+        if component_of(change.writer) == "apiserver" and "created" in change.aspects:
+            return Link(write, step, origin="start", clause=f"{step.host} {text}")
+        return Link(write, replace(step, text=f"{text}; the record has no reason for it"), origin="end of record")
+
+    def _implied(self, write: Write) -> Write | None:
+        """Returns the write without which this one is impossible. Its writer may have died before it noted why."""
+        changes, change = self.indexes.changes, write.change
+        if "created" in change.aspects:
+            return self.indexes.ledger.room_for.get(write)
+        if "bound" in change.aspects:
+            return changes.last(change.subject, change.revision, "created")
+        if not write.touches(("deleting", "removed")):
+            return None
+        deletion = changes.last(change.subject, change.revision - 1, "deleting")
+        namespace = change.subject.partition("/")[2].rpartition("/")[0]
+        return deletion or changes.last(f"Namespace/{namespace}", change.revision, "deleting")
+
+    # ── decisions ────────────────────────────────────────────────────────────────────────────────────────────
+
+    def decided(self, noted: Noted) -> Link:
+        if noted not in self._decided:
+            self._decided[noted] = Link(noted, self._step(noted), cache(partial(self._causes, noted, None)))
+        return self._decided[noted]
+
+    def waiting(self, wait: Noted, span: Span) -> Link:
+        """Returns the wait with what has kept it up during the span, which need not be what began it."""
+        step = self.decided(wait).step
+        return Link(wait, replace(step, time=min(step.time, span.until)), partial(self._causes, wait, span))
+
+    def holding(self, subject: str, at: float) -> list[Link]:
+        return [self.waiting(wait, instant(at)) for wait in self.indexes.decisions.holding(subject, at)]
+
+    def _step(self, noted: Noted) -> Step:
+        decision, write = noted.decision, noted.write
+        heard = list(self._heard(noted))
+        return Step(
+            # A decision is noted when its write is answered, and by then others may have acted on the write.
+            write.time if write else noted.time,
+            noted.host,
+            sentence(decision),
+            decision.rule,
+            decision.subject,
+            decision.facts,
+            write.change.revision if write else max(decision.revision, 0),
+            peers=tuple(dict.fromkeys(message.sender for message in heard)),
+            kinds=tuple(dict.fromkeys(message.label for message in heard)),
+            waits=decision.waits,
+            messages=(*heard, *self._watched(noted)),
+        )
+
+    def _heard(self, noted: Noted) -> Iterator[Message]:
+        for trigger in noted.decision.because:
+            if isinstance(trigger, Silence):
+                yield Message(trigger.peer, noted.host, trigger.kind, missed=True)
+            elif isinstance(trigger, Earlier) and trigger.host and trigger.message:
+                yield Message(trigger.host, noted.host, trigger.message)
+
+    def _watched(self, noted: Noted) -> Iterator[Message]:
+        for trigger in noted.decision.because:
+            if isinstance(trigger, Saw) and (write := self._seen(noted, trigger)):
+                writer = YOU if write.change.by == "user" else write.change.writer
+                if writer not in ("", noted.host):
+                    yield Message(writer, noted.host, f"{title(trigger.subject)}, through the API")
+
+    def _causes(self, noted: Noted, span: Span | None) -> list[Link]:
+        triggers = noted.decision.because
+        surplus = [trigger for trigger in triggers if isinstance(trigger, Awaited)][MAX_ALIKE:]
+        links = [link for trigger in triggers if trigger not in surplus for link in self._of(noted, trigger, span)]
+        return links or self._without_trigger(noted)
+
+    def _of(self, noted: Noted, trigger: Trigger, span: Span | None) -> Sequence[Link]:
+        indexes = self.indexes
+        match trigger:
+            case Saw():
+                return self.written(self._seen(noted, trigger))
+            case Counted():
+                return self._counted(noted, trigger)
+            case Silence():
+                found = indexes.obstacles.behind(noted.host, trigger, span) if span else []
+                first = Span(noted.time - trigger.seconds, noted.time)
+                return self.obstructed(found or indexes.obstacles.behind(noted.host, trigger, first))
+            case Earlier():
+                earlier = indexes.decisions.earlier(noted, trigger)
+                return [self.decided(earlier)] if earlier else []
+            case Started():
+                return [self.started(noted.host, noted.time), *self._missing_leader(noted)]
+            case Struck():
+                fault = indexes.processes.fault_of_rule.get(trigger.rule)
+                return [fault_link(fault)] if fault else []
+            case Awaited():
+                return self._links_of(trigger.subject, span.since if span else noted.time)
+
+    def _seen(self, noted: Noted, saw: Saw) -> Write | None:
+        changes, facts = self.indexes.changes, noted.decision.facts
+        taint = facts.get("taint") or facts.get("closed", {}).get(name_of(saw.subject))
+        if taint and "taints" in saw.aspects:
+            return changes.tainting(saw.subject, saw.revision, taint)
+        return changes.last(saw.subject, saw.revision, *saw.aspects)
+
+    def _counted(self, noted: Noted, counted: Counted) -> list[Link]:
+        changes, ledger = self.indexes.changes, self.indexes.ledger
+        if noted.write in ledger.room_for:
+            room = ledger.room_for[noted.write]
+            if room.change.subject == noted.decision.subject:  # its name had to be free first
+                return self.written(room, changes.history_of(room).last(math.inf, "removed"))
+            return self.written(room)
+        writes = [changes.last(counted.owner, counted.revision, "created", "spec")]
+        if noted.write is None:
+            writes += ledger.unreplaced(counted.owner, noted.time)[:1]
+        elif kind_of(counted.owner) == "DaemonSet":
+            writes.append(changes.last(f"Node/{counted.place}", noted.write.change.revision, "created", "labels"))
+        return self.written(max(filter(None, writes), key=lambda write: write.change.revision, default=None))
+
+    def _missing_leader(self, noted: Noted) -> list[Link]:
+        """A member that restarts stays without a leader only if it cannot hear the last one."""
+        decisions = self.indexes.decisions
+        takeover = decisions.last(STORE, noted.time, *TAKEOVERS) if noted.decision.subject == STORE else None
+        if takeover is None or takeover.host == noted.host:
+            return []
+        until = min(noted.superseded, self.indexes.evidence.now)
+        if ended := self.end_of_leadership(takeover, until):
+            return ended
+        silence = Silence(takeover.host, "raft.append", until - noted.time)
+        return self.obstructed(self.indexes.obstacles.behind(noted.host, silence, Span(noted.time, until)))
+
+    def end_of_leadership(self, takeover: Noted, at: float) -> list[Link]:
+        """Returns why that leader leads no more at that time, or nothing if it still does."""
+        processes = self.indexes.processes
+        resignation = self.indexes.decisions.resignation(takeover)
+        ended = processes.next_end(takeover.host, takeover.time)
+        if resignation is not None and resignation.time <= min(at, ended):
+            return [self.decided(resignation)]
+        downtime = processes.last_end(takeover.host, ended) if ended <= at else None
+        downtime = downtime or next(processes.downtimes(takeover.host, at, at), None)
+        return [self.down(downtime)] if downtime else []
+
+    def _without_trigger(self, noted: Noted) -> list[Link]:
+        decision, indexes, time = noted.decision, self.indexes, self.decided(noted).step.time
+        if decision.rule in ("raft-transfer", "raft-removed"):
+            faults = indexes.processes.faults_on(decision.facts.get("to", ""), time, time, "made leader")
+            if faults := faults or indexes.processes.faults_on(noted.host, time, time, "removed"):
+                return [fault_link(faults[0])]
+        if decision.rule == "raft-no-commit" and (found := indexes.obstacles.of_disk(noted.host, instant(time))):
+            return self.obstructed(found)
+        if decision.rule == "no-reason":
+            step = Step(time, noted.host, "runs a controller that records no reasons", "foreign")
+            return [derived(step, origin="foreign", clause="a controller that records no reasons decided so")]
+        step = Step(time, noted.host, "has left no record of what led to the next step", "end of record")
+        return [derived(step, origin="end of record")] if decision.because else []
+
+    # ── processes and messages ───────────────────────────────────────────────────────────────────────────────
+
+    def started(self, host: str, at: float) -> Link:
+        processes = self.indexes.processes
+        if downtime := processes.last_end(host, at):
+            return derived(Step(min(downtime.until, at), host, "started again", "restart"), [self.down(downtime)])
+        if joins := processes.faults_on(host, -math.inf, at, "joined"):
+            return fault_link(joins[0])
+        booted = processes.first_boots.get(host)
+        if booted is None and self.indexes.evidence.since > -math.inf:
+            return derived(Step(at, host, "had started before the record begins", "end of record"), (), "end of record")
+        step = Step(at if booted is None else min(booted, at), host, "started with the cluster", "start")
+        return derived(step, origin="start", clause="the cluster started")
+
+    def down(self, downtime: Downtime) -> Link:
+        host, time = downtime.host, downtime.since
+        if fault := self.indexes.processes.fault_behind(downtime):
+            return fault_link(fault)
+        text = "was paused" if downtime.is_pause else "ended"
+        step = Step(time, host, f"{text}: {downtime.error}" if downtime.error else text, downtime.event)
+        if downtime.error and (found := self.indexes.obstacles.of_disk(host, instant(time))):
+            return derived(step, self.obstructed(found))
+        return derived(step, origin="end of record", clause=f"{host} {text}")
+
+    def blocked(self, host: str, at: float) -> list[Link]:
+        """Returns what keeps the host from acting at that time."""
+        return self.obstructed(self.indexes.obstacles.of_client(host, instant(at)))
+
+    def obstructed(self, obstacles: Sequence[Obstacle]) -> list[Link]:
+        return [self._obstacle(obstacle) for obstacle in obstacles]
+
+    def _obstacle(self, obstacle: Obstacle) -> Link:
+        match obstacle.cause:
+            case Downtime() as downtime:
+                return self.down(downtime)
+            case Noted() as wait:
+                return self.waiting(wait, obstacle.span)
+            case Fault() as fault:
+                return fault_link(fault)
+            case Hits() as hits:
+                return _hit(hits, obstacle.span)
+
+
+def _hit(hits: Hits, span: Span) -> Link:
+    """One message stands for all that a fault has met."""
+    hit = hits.first._replace(seconds=hits.longest)
+    step = Step(min(hits.spans[0].since, span.until), hit.src, hit_text(hit), hit.how)
+    if hit.how not in ("disk", "api"):
+        message = Message(hit.src, hit.dst, hit.kind, missed=hit.how != "delayed")
+        step = replace(step, peers=(hit.dst,), kinds=(hit.kind,), messages=(message,))
+    return Link(("hits", hits.fault.id), step, lambda: [fault_link(hits.fault)])

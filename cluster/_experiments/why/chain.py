@@ -1,0 +1,146 @@
+"""Collects the links behind a state into an answer, with causes before their effects."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from operator import attrgetter
+
+from cluster._experiments.why.answer import YOU, Answer, Origin, Step
+from cluster._experiments.why.evidence import Fault
+from cluster._experiments.why.words import fault_clause, heal_text, listed
+
+MAX_LINKS = 400
+"""A crash loop of an hour is one long chain. The links nearest to the question are kept."""
+_ORIGINS: tuple[Origin, ...] = ("fault", "foreign", "request", "end of record", "start")
+"""An answer has the first of these that one of its chains reaches."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Link:
+    """A step, and how to find its causes. Links with the same `key` are one.
+
+    A link with an `origin` begins a chain, and its `clause` can follow the word "because"."""
+
+    key: Hashable
+    step: Step
+    causes: Callable[[], Sequence[Link]] = tuple
+    origin: Origin | None = None
+    clause: str = ""
+    fault: Fault | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class State:
+    """What holds for a subject, as the first half of a sentence. `history` has led to it, and `waits` keep it so.
+    The waits of other subjects for this one are its `consequences`."""
+
+    text: str
+    history: Sequence[Link] = ()
+    waits: Sequence[Link] = ()
+    consequences: Sequence[Link] = ()
+
+    @property
+    def links(self) -> list[Link]:
+        return [*self.history, *self.waits]
+
+
+def fault_link(fault: Fault) -> Link:
+    step = Step(fault.since, YOU, fault.text, "fault", facts={"id": fault.id, "action": fault.action})
+    return Link(("fault", fault.id), step, origin="fault", clause=fault_clause(fault), fault=fault)
+
+
+def derived(step: Step, causes: Sequence[Link] = (), origin: Origin | None = None, clause: str = "") -> Link:
+    """Returns the link for a step that is no decision and no write."""
+    return Link((step.time, step.host, step.text), step, lambda: causes, origin, clause)
+
+
+class _Graph:
+    def __init__(self, ends: Sequence[Link]) -> None:
+        self._links = {link.key: link for link in ends}
+        self.causes: dict[Hashable, list[Hashable]] = {}
+        queue = list(self._links.values())
+        for link in queue:
+            self.causes[link.key] = []
+            for cause in link.causes() if len(queue) < MAX_LINKS else ():
+                self.causes[link.key].append(cause.key)
+                if cause.key not in self._links:
+                    self._links[cause.key] = cause
+                    queue.append(cause)
+
+    def behind(self, ends: Sequence[Link]) -> list[Link]:
+        """Returns the links with all of their causes before them. Waits for each other form a cycle, which is cut."""
+        ordered: list[Link] = []
+        seen: set[Hashable] = set()
+        stack = [(link.key, False) for link in reversed(ends)]
+        while stack:
+            key, is_done = stack.pop()
+            if is_done:
+                ordered.append(self._links[key])
+            elif key not in seen:
+                seen.add(key)
+                stack.append((key, True))
+                stack.extend((cause, False) for cause in reversed(self.causes[key]))
+        return ordered
+
+    def drop_start(self, ends: Sequence[Link]) -> None:
+        """Leaves out what only the cluster's start has caused, where a link has a better cause beside it."""
+        of_start: set[Hashable] = set()
+        for link in self.behind(ends):
+            causes = self.causes[link.key]
+            if better := [cause for cause in causes if cause not in of_start]:
+                self.causes[link.key] = better
+            elif causes or link.origin == "start":
+                of_start.add(link.key)
+
+
+def answer_of(subject: str, state: State) -> Answer:
+    ends = [*state.links, *state.consequences]
+    graph = _Graph(ends)
+    graph.drop_start(ends)
+    links = graph.behind(ends)
+    faults = sorted((link.fault for link in links if link.fault), key=attrgetter("since"))
+    steps = list(_in_order(links, graph))
+    end = max((step.time for step in steps), default=0.0)
+    steps = sorted([*_heals(faults, end), *steps], key=attrgetter("time"))
+    origin, _ = _beginnings(links)
+    return Answer(subject, _headline(state, graph), tuple(steps), origin, tuple(fault.id for fault in faults))
+
+
+def _in_order(links: Sequence[Link], graph: _Graph) -> Iterator[Step]:
+    """A wait that a later fault has kept up is shown after that fault."""
+    times: dict[Hashable, float] = {}
+    for link in links:
+        time = max([link.step.time, *(times[cause] for cause in graph.causes[link.key] if cause in times)])
+        times[link.key] = time
+        yield link.step if time == link.step.time else replace(link.step, time=time)
+
+
+def _heals(faults: Sequence[Fault], end: float) -> Iterator[Step]:
+    for fault in faults:
+        if fault.until is not None and fault.since < fault.until <= end and (text := heal_text(fault)):
+            yield Step(fault.until, YOU, text, "heal", facts={"id": fault.id})
+
+
+def _beginnings(links: Sequence[Link]) -> tuple[Origin, list[str]]:
+    in_time = sorted(links, key=attrgetter("step.time"))
+    for origin in _ORIGINS:
+        if found := [link for link in in_time if link.origin == origin]:
+            clauses = list(dict.fromkeys(link.clause for link in found if link.clause))
+            return origin, clauses if origin == "fault" else clauses[-1:]
+    return "end of record", []
+
+
+def _headline(state: State, graph: _Graph) -> str:
+    origin, clauses = _beginnings(graph.behind(state.waits or state.history))
+    if state.waits and origin != "fault":
+        innermost = next((link.step for link in graph.behind(state.waits) if link.step.waits), None)
+        if innermost is not None:
+            return f"{state.text} because {innermost.host} {innermost.text.rstrip('.')}."
+    if not state.links:
+        return f"{state.text}."
+    if not clauses:
+        return f"{state.text}, and the record does not say why."
+    if origin == "start":
+        return f"{state.text}, and nothing has changed that since the cluster started."
+    return f"{state.text} because {listed(clauses, 'faults struck')}."

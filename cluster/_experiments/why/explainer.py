@@ -1,0 +1,102 @@
+"""Answers questions about one run, or about a cluster up to one moment."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from operator import attrgetter
+
+from cluster._base.errors import UsageError
+from cluster._experiments.why.answer import Answer, Reaction
+from cluster._experiments.why.causes import Causes
+from cluster._experiments.why.chain import State, answer_of
+from cluster._experiments.why.change_index import kind_of
+from cluster._experiments.why.decision_index import TAKEOVERS
+from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.host_states import host_state, machine_state, role_state
+from cluster._experiments.why.indexes import Indexes
+from cluster._experiments.why.ledger import LOSSES
+from cluster._experiments.why.object_states import object_state, with_consequences
+from cluster._experiments.why.operation_states import operation_state
+from cluster._experiments.why.subjects import Subjects
+
+_NO_REASONS = "No reasons were recorded. Earlier releases of Capstan record none."
+_OPERATION = re.compile(r"(?:op|operation)s?/(.*)", re.DOTALL)
+
+
+class Explainer:
+    def __init__(self, evidence: Evidence) -> None:
+        self._evidence = evidence
+        self._has_reasons = evidence.has_reasons
+        self._indexes = indexes = Indexes(evidence)
+        self._causes: Causes = Causes(indexes, lambda subject, at: object_state(self._causes, subject, at).links)
+        components = filter(indexes.processes.of_component, ("store", "scheduler", "controller-manager"))
+        decided = [subject for subject in indexes.decisions.by_subject if subject.startswith("leader:")]
+        self._roles = list(dict.fromkeys([*(f"leader:{component}" for component in components), *decided]))
+        machines = [name for name in evidence.machines.values() if f"Node/{name}" not in indexes.changes.by_subject]
+        self._subjects = Subjects([*self.subjects(), *evidence.machines, *filter(None, machines)])
+
+    def explain(self, subject: str, at: float | None = None) -> Answer:
+        """Says why the subject is as it is at the time `at`, or else at the end of the record.
+
+        Raises UsageError, with the nearest names, if nothing is recorded about it."""
+        if not self._has_reasons:
+            return Answer(subject, _NO_REASONS, (), "no reasons")
+        if operation := _OPERATION.fullmatch(subject):
+            number = self._operation_number(operation[1])
+            return answer_of(f"op/{number}", operation_state(self._causes, number))
+        subject = self._subjects.find(subject)
+        now = self._evidence.now
+        return answer_of(subject, self._state(subject, now if at is None else min(at, now)))
+
+    def subjects(self) -> list[str]:
+        """Returns the roles and the objects, also the deleted ones, about which something is recorded."""
+        if not self._has_reasons:
+            return []
+        decided = [subject for subject in self._indexes.decisions.by_subject if "/" in subject]
+        return [*self._roles, *sorted({*self._indexes.changes.by_subject, *decided})]
+
+    def waiting(self) -> list[str]:
+        """Returns the subjects that wait for something at the end of the record."""
+        return [subject for subject in self.subjects() if self._state(subject, self._evidence.now).waits]
+
+    def reactions(self) -> list[Reaction]:
+        return sorted([*self._replaced_pods(), *self._marked_nodes(), *self._new_leaders()], key=attrgetter("time"))
+
+    def _state(self, subject: str, at: float) -> State:
+        if subject in self._roles:
+            return role_state(self._causes, subject, at)
+        if subject in self._evidence.machines:
+            return host_state(self._causes, subject, at)
+        if "/" not in subject:
+            return machine_state(self._causes, subject, at)
+        return with_consequences(self._causes, subject, object_state(self._causes, subject, at), at)
+
+    def _operation_number(self, text: str) -> int:
+        count = len(self._evidence.operations)
+        if re.fullmatch(r"[0-9]{1,12}", text) and int(text) < count:
+            return int(text)
+        remedy = f"this run has op/0 to op/{count - 1}" if count else "only a run with a workload has operations"
+        raise UsageError(f"there is no operation {text!r}", remedy=remedy)
+
+    def _replaced_pods(self) -> Iterator[Reaction]:
+        """The subject is the new pod, at the time when it was first ready, or else when it was created."""
+        for creation, room in self._indexes.ledger.room_for.items():
+            if kind_of(room.change.subject) != "Pod" or room.change.aspects.get("ended") == "Succeeded":
+                continue
+            writes = self._indexes.changes.history_of(creation).writes
+            first = next((write for write in writes if write.touches(("ready", *LOSSES))), creation)
+            time = first.time if first.change.aspects.get("ready") else creation.time
+            yield Reaction(creation.change.subject, time, "replaced pod")
+
+    def _marked_nodes(self) -> Iterator[Reaction]:
+        for write in self._indexes.changes.writes:
+            change = write.change
+            if change.aspects.get("ready") is False and kind_of(change.subject) == "Node":
+                yield Reaction(change.subject, write.time, "marked node")
+
+    def _new_leaders(self) -> Iterator[Reaction]:
+        for role in self._roles:
+            decisions = self._indexes.decisions.by_subject.get(role, ())
+            takeovers = [noted for noted in decisions if noted.decision.rule in TAKEOVERS]
+            yield from (Reaction(role, noted.time, "new leader") for noted in takeovers[1:])

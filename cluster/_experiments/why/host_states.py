@@ -1,0 +1,78 @@
+"""The states of roles, hosts and machines."""
+
+from __future__ import annotations
+
+from cluster._experiments.why.answer import Step
+from cluster._experiments.why.causes import Causes
+from cluster._experiments.why.chain import Link, State, derived
+from cluster._experiments.why.decision_index import STORE, TAKEOVERS
+from cluster._experiments.why.processes import component_of
+from cluster._experiments.why.words import listed
+
+
+def role_state(causes: Causes, role: str, at: float) -> State:
+    component = role.removeprefix("leader:")
+    takeover = causes.indexes.decisions.last(role, at, *TAKEOVERS)
+    if foreign := _foreign_leader(causes, component, at, takeover.host if takeover else ""):
+        return foreign
+    nobody = "The store has no leader" if role == STORE else f"No {component} leads"
+    if takeover is None:
+        waits = _candidates(causes, component, at)
+        return State(nobody, waits=waits) if waits else State(f"The record has no election of a leading {component}")
+    if ended := causes.end_of_leadership(takeover, at):
+        return State(nobody, waits=[*ended, *_candidates(causes, component, at)])
+    leads = f"{takeover.host} leads the store" if role == STORE else f"{takeover.host} is the leading {component}"
+    if at > takeover.time and (waits := causes.blocked(takeover.host, at)):
+        return State(f"{leads}, but cannot write,", waits=waits)
+    return State(leads, [causes.decided(takeover)])
+
+
+def _candidates(causes: Causes, component: str, at: float) -> list[Link]:
+    return [link for host in causes.indexes.processes.of_component(component) for link in causes.blocked(host, at)]
+
+
+def _foreign_leader(causes: Causes, component: str, at: float, last_known: str) -> State | None:
+    """Other engines and a student's Raft note only their roles, and Kubernetes' own programs note nothing."""
+    indexes = causes.indexes
+    clause = "it was elected by a program that records no reasons"
+    for time, _, host, _, _, data in reversed(indexes.roles):
+        if time < at and data.get("role") == "leader" and component_of(host) == component:
+            if indexes.decisions.has_led(host) or indexes.evidence.since > time:
+                return None
+            link = derived(Step(time, host, "became leader", "foreign"), (), "foreign", clause)
+            return State(f"{host} is the leading {component}", [link])
+    for host in indexes.processes.of_component(component):
+        if not last_known and (program := indexes.evidence.foreign.get(host)):
+            step = Step(at, host, f"runs {program}, which records no reasons", "foreign")
+            return State(f"The leading {component} is not known", [derived(step, (), "foreign", clause)])
+    return None
+
+
+def awaiting_role(causes: Causes, component: str, work: str, subject: str, at: float) -> list[Link]:
+    """Returns why no leader of the component can do that work, or nothing if one can."""
+    waits = role_state(causes, f"leader:{component}", at).waits
+    if not waits:
+        return []
+    step = Step(at, component, f"has no working leader that could {work}", "awaits-leader", subject, waits=True)
+    return [derived(step, waits)]
+
+
+def host_state(causes: Causes, host: str, at: float) -> State:
+    if downtime := next(causes.indexes.processes.downtimes(host, at, at), None):
+        return State(f"{host} is paused" if downtime.is_pause else f"{host} is down", [causes.down(downtime)])
+    if waits := causes.blocked(host, at):
+        return State(f"{host} runs, but cannot do its work,", waits=waits)
+    has_ended = causes.indexes.processes.last_end(host, at)
+    return State(f"{host} has started again" if has_ended else f"{host} runs", [causes.started(host, at)])
+
+
+def machine_state(causes: Causes, machine: str, at: float) -> State:
+    processes = causes.indexes.processes
+    hosts = [host for host, its_machine in processes.machines.items() if its_machine == machine]
+    blocked = {host: links for host in hosts if (links := causes.blocked(host, at))}
+    if blocked:
+        waits = [link for links in blocked.values() for link in links]
+        return State(f"On {machine}, {listed(list(blocked))} cannot work", waits=waits)
+    restarted = [host for host in hosts if processes.last_end(host, at)]
+    text = f"On {machine}, {listed(restarted)} started again" if restarted else f"{machine} runs"
+    return State(text, [causes.started(host, at) for host in restarted or hosts])

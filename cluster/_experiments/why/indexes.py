@@ -1,0 +1,48 @@
+"""All indexes of one body of evidence. They are built once, so that a question reads only what concerns it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from cluster._experiments.why.change_index import ChangeIndex, Write, kind_of
+from cluster._experiments.why.decision_index import DecisionIndex
+from cluster._experiments.why.evidence import Evidence, Fault
+from cluster._experiments.why.ledger import Ledger
+from cluster._experiments.why.obstacles import Obstacles
+from cluster._experiments.why.processes import PROCESS_EVENTS, Processes
+from cluster._world.decisions.values import CHANGE, DECISION
+from cluster._world.hindrances import HINDERED
+from cluster._world.journal import Record
+
+_DELETING = {"evicted", "deleted", "removed"}
+
+
+class Indexes:
+    def __init__(self, evidence: Evidence) -> None:
+        notes: dict[str, list[Record]] = defaultdict(list)
+        for note in evidence.notes:
+            notes["process" if note[4] in PROCESS_EVENTS else note[4]].append(note)
+        self.evidence = evidence
+        self.roles = notes["role"]
+        self.changes = ChangeIndex(notes[CHANGE])
+        self.processes = Processes(evidence, notes["process"])
+        self.decisions = DecisionIndex(notes[DECISION], self.changes, self.processes)
+        self.ledger = Ledger(self.changes.writes, self.decisions.place_of)
+        self.obstacles = Obstacles(notes[HINDERED], self.processes, self.decisions)
+        self._faults: dict[str, list[Fault]] = {}
+        for fault in evidence.faults:
+            for subject in fault.subjects:
+                self._faults.setdefault(subject, []).append(fault)
+
+    def fault_behind(self, write: Write) -> Fault | None:
+        """Returns the fault that has made a user's write. A fault deletes objects, and cordons nodes."""
+        subject = write.change.subject
+        for fault in reversed(self._faults.get(subject, ())):
+            if write.time < fault.since or (fault.until is not None and write.time > fault.until):
+                continue
+            effects = {effect.kind for effect in fault.effects}
+            if write.touches(("deleting", "removed")) and not effects.isdisjoint(_DELETING):
+                return fault
+            if kind_of(subject) == "Node" and "spec" in write.change.aspects:
+                return fault
+        return None

@@ -1,0 +1,125 @@
+"""Pairs each new pod with the loss or the scaling that had left room for it.
+
+A controller only counts, and does not know which pod it replaces. So the writes of each owner's pods are replayed in
+the order of their revisions, and a new pod fills the oldest vacancy.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+
+from cluster._experiments.why.change_index import Write, kind_of
+from cluster._world.decisions.values import Aspect
+
+LOSSES: tuple[Aspect, ...] = ("deleting", "ended", "removed")
+_WITH_PLACES = ("StatefulSet", "DaemonSet")
+
+
+@dataclass(slots=True)
+class Vacancy:
+    """Room for so many `pods`, which the write `opened_by` has made."""
+
+    opened_by: Write
+    pods: int = 1
+
+
+@dataclass(slots=True)
+class _Account:
+    wanted: int | None = None
+    """It is None for an owner without replicas."""
+    active: int = 0
+    vacancies: deque[Vacancy] = field(default_factory=deque)
+    places: dict[str, Write] = field(default_factory=dict)
+    """The last loss of each pod of a StatefulSet, and on each node of a DaemonSet."""
+
+    def scale(self, write: Write, wanted: int) -> None:
+        self.wanted = wanted
+        room = max(0, wanted - self.active)
+        kept: deque[Vacancy] = deque()
+        for vacancy in (*self.vacancies, Vacancy(write, room)):
+            if pods := min(room, vacancy.pods):
+                kept.append(Vacancy(vacancy.opened_by, pods))
+                room -= pods
+        self.vacancies = kept
+
+    def fill(self) -> Write | None:
+        if not self.vacancies:
+            return None
+        oldest = self.vacancies[0]
+        oldest.pods -= 1
+        if not oldest.pods:
+            self.vacancies.popleft()
+        return oldest.opened_by
+
+
+class Ledger:
+    """`place_of` returns the place that the creator of a pod has named, or ""."""
+
+    def __init__(self, writes: Iterable[Write], place_of: Callable[[Write], str]) -> None:
+        self.room_for: dict[Write, Write] = {}
+        """For the creation of a pod, the loss of another one or the scaling of its owner."""
+        self._place_of = place_of
+        self._accounts: dict[str, _Account] = {}
+        self._owners: dict[str, str] = {}
+        """The owner for which each pod counts, by uid. It is "" for a pod that counts for none."""
+        self._lost: set[str] = set()
+        self._losses: dict[str, list[Write]] = {}
+        self._replaced_at: dict[Write, float] = {}
+        for write in writes:
+            if kind_of(write.change.subject) == "Pod":
+                self._enter_pod(write)
+            else:
+                self._enter_owner(write)
+
+    def unreplaced(self, owner: str, at: float) -> list[Write]:
+        """Returns the losses that no pod had made up for by that time, the latest first."""
+        losses = reversed(self._losses.get(owner, ()))
+        return [loss for loss in losses if loss.time <= at < self._replaced_at.get(loss, at + 1)]
+
+    def _enter_owner(self, write: Write) -> None:
+        change = write.change
+        if "created" in change.aspects and change.subject in self._accounts:
+            self._accounts[change.subject] = _Account()
+            self._owners = {uid: "" if owner == change.subject else owner for uid, owner in self._owners.items()}
+        if type(replicas := change.aspects.get("spec")) is int:
+            self._accounts.setdefault(change.subject, _Account()).scale(write, replicas)
+
+    def _enter_pod(self, write: Write) -> None:
+        change = write.change
+        if change.uid in self._lost:
+            return
+        before, after = self._owners.get(change.uid), change.owner
+        if write.touches(LOSSES):
+            self._lost.add(change.uid)
+            after = ""
+            if before is None and change.owner:  # it is older than the record
+                before = change.owner
+                self._accounts.setdefault(before, _Account()).active += 1
+        self._owners[change.uid] = after
+        if before and before != after:
+            self._lose(before, write)
+        if after and before != after:
+            self._gain(after, write)
+
+    def _lose(self, owner: str, write: Write) -> None:
+        account = self._accounts[owner]
+        account.active -= 1
+        if account.wanted is not None and account.active >= account.wanted:
+            return  # it was one too many
+        self._losses.setdefault(owner, []).append(write)
+        if kind_of(owner) in _WITH_PLACES:
+            account.places[write.change.node if kind_of(owner) == "DaemonSet" else write.change.subject] = write
+        else:
+            account.vacancies.append(Vacancy(write))
+
+    def _gain(self, owner: str, write: Write) -> None:
+        account = self._accounts.setdefault(owner, _Account())
+        account.active += 1
+        if "created" not in write.change.aspects:
+            return
+        room = account.places.pop(self._place_of(write) or write.change.subject, None) or account.fill()
+        if room is not None:
+            self.room_for[write] = room
+            self._replaced_at[room] = write.time

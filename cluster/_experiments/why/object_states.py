@@ -1,0 +1,233 @@
+"""The state of an object at a time, with the writes that have led to it and the waits that keep it so.
+
+A component that is dead or cut off notes no wait. So where an object needs its kubelet, the scheduler or the
+controller manager for its next step, the record of that host is consulted too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from cluster._experiments.why.answer import Step
+from cluster._experiments.why.causes import MAX_ALIKE, Causes
+from cluster._experiments.why.chain import Link, State, derived
+from cluster._experiments.why.change_index import ObjectHistory, kind_of, name_of
+from cluster._experiments.why.host_states import awaiting_role
+from cluster._experiments.why.ledger import LOSSES
+from cluster._experiments.why.processes import kubelet_of
+from cluster._experiments.why.words import counted, listed, title
+from cluster._world.decisions.values import Saw
+
+_MANAGER = "controller-manager"
+_WORKLOADS = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job")
+
+
+def object_state(causes: Causes, subject: str, at: float) -> State:
+    history, kind = causes.indexes.changes.named(subject, at), kind_of(subject)
+    if history is None:
+        waits = causes.holding(subject, at)
+        text = f"{title(subject)} waits" if waits else f"The record has no change of {title(subject)} by then"
+        return State(text, waits=waits)
+    if history.last(at, "removed"):
+        return _removed(causes, history, at)
+    if history.last(at, "deleting"):
+        return _terminating(causes, history, at)
+    if kind == "Pod":
+        return _pod(causes, history, at)
+    if kind == "Node":
+        return _node(causes, history, at)
+    if kind == "Service":
+        return service_state(causes, subject, at)
+    if kind in _WORKLOADS:
+        return _workload(causes, history, at)
+    last, waits = history.latest(at), causes.holding(subject, at)
+    verb = "exists" if "created" in last.change.aspects else "has changed"
+    return State(f"{title(subject)} {'waits' if waits else verb}", causes.written(last), waits)
+
+
+def with_consequences(causes: Causes, subject: str, state: State, at: float) -> State:
+    """Adds who waits for the subject, without whatever else they wait for."""
+    waits = [causes.decided(wait) for wait in causes.indexes.decisions.awaiting(subject, at)]
+    return replace(state, consequences=[replace(wait, causes=lambda: state.links) for wait in waits if state.waits])
+
+
+def _awaiting_kubelet(causes: Causes, node: str, work: str, subject: str, at: float) -> list[Link]:
+    kubelet = kubelet_of(node)
+    blocked = causes.blocked(kubelet, at) if node else []
+    if not blocked:
+        return []
+    return [derived(Step(at, kubelet, f"has to {work}, and cannot", "awaits-kubelet", subject, waits=True), blocked)]
+
+
+def _awaiting_replacement(causes: Causes, history: ObjectHistory, at: float) -> list[Link]:
+    owner = history.latest(at).change.owner
+    if set(history.writes).isdisjoint(causes.indexes.ledger.unreplaced(owner, at)):
+        return []
+    work = f"replace {title(history.subject)}"
+    return awaiting_role(causes, _MANAGER, work, history.subject, at) or causes.holding(owner, at)
+
+
+def _removed(causes: Causes, history: ObjectHistory, at: float) -> State:
+    links = causes.written(history.last(at, "deleting"), history.last(at, "removed"))
+    if waits := _awaiting_replacement(causes, history, at):
+        return State(f"{title(history.subject)} is gone, and is not replaced", links, waits)
+    return State(f"{title(history.subject)} is gone", links)
+
+
+def _terminating(causes: Causes, history: ObjectHistory, at: float) -> State:
+    subject, name, last = history.subject, title(history.subject), history.latest(at)
+    waits = _awaiting_kubelet(causes, last.change.node, f"confirm that {name} has stopped", subject, at)
+    waits = waits or causes.holding(subject, at)
+    if not waits and (finalizers := history.value(at, "deleting")):
+        text = f"keeps {name} until its finalizers are removed: {listed(finalizers)}"
+        contents = [each for each in causes.indexes.changes.descendants(subject, at) if kind_of(each.subject) == "Pod"]
+        step = Step(at, last.apiserver, text, "awaits-finalizers", subject, waits=True)
+        waits = [derived(step, _unfinished(causes, contents, at) if kind_of(subject) != "Pod" else ())]
+    verb = "stays" if waits else "is"
+    return State(f"{name} {verb} Terminating", causes.written(history.last(at, "deleting")), waits)
+
+
+# ── pods and nodes ───────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _pod(causes: Causes, pod: ObjectHistory, at: float) -> State:
+    subject, name, node = pod.subject, name_of(pod.subject), pod.latest(at).change.node
+    if phase := pod.value(at, "ended"):
+        return State(f"{name} has {phase.lower()}", causes.written(pod.last(at, "ended")))
+    placed = causes.written(pod.last(at, "created"), pod.last(at, "bound"))
+    if not node:
+        waits = awaiting_role(causes, "scheduler", f"choose a node for {name}", subject, at)
+        waits = waits or causes.holding(subject, at)
+        return State(f"{name} stays Pending" if waits else f"{name} was created", placed, waits)
+    readiness = pod.last(at, "ready")
+    if readiness is None:
+        waits = _awaiting_kubelet(causes, node, f"start {name}", subject, at) or causes.holding(subject, at)
+        return State(f"{name} is not ready yet" if waits else f"{name} is starting on {node}", placed, waits)
+    links = causes.written(readiness)
+    if not readiness.change.aspects["ready"]:
+        return _unready_pod(causes, pod, links, at)
+    if at > readiness.time and (waits := _awaiting_kubelet(causes, node, f"report on {name}", subject, at)):
+        return State(f"{name} still counts as ready, but nothing is heard of it", waits=waits)
+    if causes.indexes.changes.last(subject, readiness.change.revision - 1, "ready"):
+        return State(f"{name} is ready again on {node}, and was not for a while", links)
+    return State(f"{name} runs on {node}", [*placed, *links])
+
+
+def _unready_pod(causes: Causes, pod: ObjectHistory, links: Sequence[Link], at: float) -> State:
+    subject, name, node = pod.subject, name_of(pod.subject), pod.latest(at).change.node
+    waits = causes.holding(subject, at)
+    silent = _awaiting_kubelet(causes, node, f"report on {name}", subject, at)
+    if not silent:
+        return State(f"{name} is not ready", links, waits)
+    waits = waits or causes.holding(f"Node/{node}", at) or awaiting_role(causes, _MANAGER, f"evict {name}", subject, at)
+    if any(wait.step.rule == "taint-tolerated-for-ever" for wait in waits):
+        return State(f"{name} is never evicted, since it tolerates a lost node, and is not ready", links, waits)
+    return State(f"{name} is not evicted yet, and is not ready", links, [*silent, *waits])
+
+
+def _node(causes: Causes, node: ObjectHistory, at: float) -> State:
+    subject, name, changes = node.subject, name_of(node.subject), causes.indexes.changes
+    readiness, taints = node.last(at, "created", "ready"), node.value(at, "taints") or ()
+    revision = node.latest(at).change.revision
+    tainting = {key.removeprefix("node.kubernetes.io/"): changes.tainting(subject, revision, key) for key in taints}
+    if readiness is not None and not readiness.change.aspects.get("ready"):
+        links = causes.written(readiness, tainting.get("unreachable"), tainting.get("not-ready"))
+        if at == readiness.time:
+            return State(f"{name} is NotReady", links)
+        silent = _awaiting_kubelet(causes, name, "renew the node's Lease", subject, at)
+        return State(f"{name} is NotReady", links, silent, causes.holding(subject, at))
+    if silent := _awaiting_kubelet(causes, name, "renew the node's Lease", subject, at):
+        manager = awaiting_role(causes, _MANAGER, f"mark {name} NotReady", subject, at)
+        return State(f"{name} still counts as Ready, but is silent", waits=[*silent, *manager])
+    if "unschedulable" in tainting:
+        return State(f"{name} takes no new pods", causes.written(tainting["unschedulable"]))
+    if tainting:
+        return State(f"{name} has the taint {listed(list(tainting))}", causes.written(*tainting.values()))
+    if any(write.change.aspects.get("ready") is False for write in changes.back_from(subject, revision, ("ready",))):
+        return State(f"{name} is Ready again, and was not for a while", causes.written(readiness))
+    return State(f"{name} is Ready", causes.written(readiness))
+
+
+# ── workloads and Services ───────────────────────────────────────────────────────────────────────────────────
+
+
+def _is_serving(pod: ObjectHistory, at: float) -> bool:
+    return bool(pod.value(at, "ready")) and pod.last(at, *LOSSES) is None
+
+
+def _unfinished(causes: Causes, pods: Sequence[ObjectHistory], at: float) -> list[Link]:
+    """Returns the links of a few of the pods that neither serve nor have ended, on different nodes."""
+    by_node = {
+        pod.latest(at).change.node: pod for pod in pods if not _is_serving(pod, at) and not pod.last(at, "ended")
+    }
+    return [link for pod in list(by_node.values())[:MAX_ALIKE] for link in object_state(causes, pod.subject, at).links]
+
+
+def _workload(causes: Causes, workload: ObjectHistory, at: float) -> State:
+    subject, indexes = workload.subject, causes.indexes
+    owned = indexes.changes.descendants(subject, at)
+    pods = [each for each in owned if kind_of(each.subject) == "Pod"]
+    active = [pod for pod in pods if not pod.last(at, *LOSSES)]
+    owners = [subject, *(each.subject for each in owned if kind_of(each.subject) in _WORKLOADS)]
+    ready, wanted = sum(_is_serving(pod, at) for pod in pods), workload.value(at, "spec")
+    losses = [loss for owner in owners for loss in indexes.ledger.unreplaced(owner, at)]
+    if type(wanted) is int:
+        text = f"{title(subject)} has {ready} of {counted(wanted, 'pod')} ready"
+        losses = losses[: max(0, wanted - len(active))]
+    else:
+        text = f"{title(subject)} has {counted(ready, 'ready pod')}"
+        wanted = len(active)
+    request = workload.last(at, "created", "spec") or workload.latest(at)
+    is_unseen = all(each.latest(at).change.revision < request.change.revision for each in owned)
+    if is_unseen or losses or len(active) != wanted:
+        waits = awaiting_role(causes, _MANAGER, f"act on {title(subject)}", subject, at)
+        if waits:
+            return State(f"{text}, and waits", causes.written(*(losses[:MAX_ALIKE] or [request])), waits)
+    if waits := [wait for owner in owners for wait in causes.holding(owner, at)]:
+        return State(f"{text}, and waits", waits=waits)
+    if waits := _unfinished(causes, pods if losses else active, at):
+        return State(text, waits=waits)
+    newest = max(active or pods, key=lambda pod: pod.writes[0].change.revision, default=None)
+    if newest is None or newest.writes[0].change.revision < request.change.revision:
+        return State(text, causes.written(request))
+    state = object_state(causes, newest.subject, at)
+    return replace(state, text=f"{text}, and its newest pod {state.text}")
+
+
+def service_state(causes: Causes, subject: str, at: float) -> State:
+    """Its waits say why requests can fail: it has no endpoints, or lists one on a machine that is off."""
+    changes, decisions = causes.indexes.changes, causes.indexes.decisions
+    slices = [each for each in changes.descendants(subject, at) if kind_of(each.subject) == "EndpointSlice"]
+    if not slices:
+        service = changes.named(subject, at)
+        return State(f"{title(subject)} exists", causes.written(service.latest(at) if service else None))
+    ready = sum(each.value(at, "ready") or 0 for each in slices)
+    last = max((each.last(at, "ready") or each.latest(at) for each in slices), key=lambda write: write.change.revision)
+    links = causes.written(last)
+    routed = decisions.last(subject, at, "service-routed")
+    if routed is not None and routed.time >= last.time:
+        links.append(causes.decided(routed))
+    text = f"{title(subject)} has {counted(ready, 'ready endpoint')}"
+    if not ready:
+        return State(text, waits=links)
+    if lost := _lost_endpoints(causes, subject, slices, at):
+        return State(f"{text}, of which not all can answer", waits=lost)
+    return State(text, links)
+
+
+def _lost_endpoints(causes: Causes, service: str, slices: Sequence[ObjectHistory], at: float) -> list[Link]:
+    indexes = causes.indexes
+    listings = [noted for each in slices for noted in indexes.decisions.back_from(each.subject, at)]
+    seen = [trigger.subject for noted in listings for trigger in noted.decision.because if isinstance(trigger, Saw)]
+    links = []
+    for subject in dict.fromkeys(seen):
+        pod = indexes.changes.named(subject, at)
+        if pod is None or kind_of(subject) != "Pod" or not _is_serving(pod, at):
+            continue
+        node = pod.latest(at).change.node
+        if found := indexes.obstacles.of_machine(node, at):
+            text = f"still lists {name_of(subject)} on {node} as an endpoint of {title(service)}"
+            step = Step(at, listings[0].host, text, "stale-endpoint", service, waits=True)
+            links.append(derived(step, causes.obstructed(found)))
+    return links[:MAX_ALIKE]

@@ -1,0 +1,240 @@
+"""Finds what has kept one host from hearing another during a span of time.
+
+An obstacle is a time in which a process did not run, a rule's recorded hits on those very messages, or a wait that the
+silent host has noted itself. Of these, the fewest are named that account for the span. So a fault that has only
+dropped the messages to a dead host is no cause.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from cluster._experiments.why.decision_index import STORE, DecisionIndex, Noted
+from cluster._experiments.why.evidence import Fault
+from cluster._experiments.why.processes import Downtime, Processes, component_of, kubelet_of
+from cluster._world.decisions.values import Silence
+from cluster._world.hindrances import Hindrance
+from cluster._world.journal import Record
+
+_UNEXPLAINED_SHARE = 0.3
+"""A silence counts from the last message, and its cause begins up to one period of those messages later."""
+_SMALLEST_SHARE = 0.1
+"""A further obstacle, or a delay, that accounts for less of a silence has not caused it."""
+_LEADERS_MESSAGES = ("raft.append", "lease.renew")
+"""A leader that has ended does not send these again when it is back."""
+_INSTANT = 1e-5
+
+
+class Span(NamedTuple):
+    since: float
+    until: float
+
+    def within(self, other: Span) -> Span:
+        return Span(max(self.since, other.since), min(self.until, other.until))
+
+    @property
+    def seconds(self) -> float:
+        return max(0.0, self.until - self.since)
+
+
+def instant(time: float) -> Span:
+    return Span(time, time + _INSTANT)
+
+
+@dataclass(slots=True, eq=False)
+class Hits:
+    """What one fault has done to the messages of one kind on one link. `longest` is the longest delay."""
+
+    fault: Fault
+    first: Hindrance
+    spans: list[Span] = field(default_factory=list)
+    longest: float = 0.0
+
+    @property
+    def is_cut(self) -> bool:
+        return self.first.how == "dropped" and any(effect.kind == "cut" for effect in self.fault.effects)
+
+    @property
+    def span(self) -> Span:
+        """A cut is in the way from its beginning to its end. Other faults are known to be so only while they hit."""
+        in_force = Span(self.fault.since, math.inf if self.fault.until is None else self.fault.until)
+        if self.is_cut:
+            return in_force
+        noted = Span(self.spans[0].since, self.spans[-1].until)
+        if self.first.how == "stalled":
+            return noted
+        return Span(noted.since, min(noted.until, in_force.until) + self.longest)
+
+
+class Obstacle(NamedTuple):
+    span: Span
+    cause: Downtime | Hits | Noted | Fault
+
+
+class Obstacles:
+    def __init__(self, notes: Iterable[Record], processes: Processes, decisions: DecisionIndex) -> None:
+        self._processes, self._decisions = processes, decisions
+        self._hits: dict[tuple[str, str], dict[tuple[str, str, str], Hits]] = {}
+        for note in notes:
+            hit = Hindrance(**note[5])
+            if fault := processes.fault_of_rule.get(hit.rule):
+                on_link = self._hits.setdefault((hit.src, hit.dst), {})
+                hits = on_link.setdefault((fault.id, hit.how, hit.kind), Hits(fault, hit))
+                hits.spans.append(Span(note[0], note[0] + hit.covers))
+                hits.longest = max(hits.longest, hit.seconds)
+
+    def behind(self, host: str, silence: Silence, span: Span) -> list[Obstacle]:
+        """Returns why `host` has not heard the peer within the span."""
+        if not span.seconds:
+            span = instant(span.until)
+        if silence.through_store and component_of(silence.peer) != "apiserver":
+            found = _fewest(span, self._before_api(silence.peer, silence, span))
+            found = found or _fewest(span, self._before_api(host, silence._replace(kind="lease.*"), span))
+        elif silence.through_store:
+            found = _fewest(span, self._before_api(host, silence, span))
+            found = found or _fewest(span, self._on_link(host, silence, span))
+        else:
+            found = _fewest(span, self._on_link(host, silence, span))
+        if silence.through_store:
+            found = found or self._of_apiservers(span)
+        return found or self._of_clocks((host, silence.peer), span)
+
+    def of_client(self, host: str, span: Span) -> list[Obstacle]:
+        """Returns what keeps the host from acting through the API, whether or not it could note that."""
+        return _fewest(span, [[*self._downtimes(host, span), *self._isolation(host)], self.waits(host, span)])
+
+    def of_request(self, client: str, span: Span) -> list[Obstacle]:
+        """Returns why a request that a workload's client has made within the span was not served."""
+        servers = [*self._processes.of_component("apiserver"), *self._processes.of_component("store")]
+        silence = Silence(client, "*", span.seconds)
+        hits = (found for server in servers for found in self._lesser_hits(client, server, silence, span))
+        return _fewest(span, [self._downtimes(client, span), self.waits(client, span)]) or _fewest(span, [hits])
+
+    def of_machine(self, node: str, at: float) -> list[Obstacle]:
+        """Returns what has put a whole worker out of reach. Its pods go on serving if only its kubelet is."""
+        span = instant(at)
+        if off := self._processes.faults_on(node, at, at, "powered off", "removed"):
+            return [Obstacle(span, off[0])]
+        cuts = self._processes.faults_on(node, at, at, "cut")
+        workers = {self._processes.machines[host] for host in self._processes.of_component("kubelet")} - {node}
+        if not self.of_client(kubelet_of(node), span):
+            return []
+        for fault in cuts:
+            if any(self._separates(fault, kubelet_of(node), kubelet_of(other)) for other in workers):
+                return [Obstacle(span, fault)]
+        return []
+
+    def of_disk(self, host: str, span: Span, timeout: float = 0.0) -> list[Obstacle]:
+        return _fewest(span, [self._lesser_hits(host, host, Silence(host, "*", timeout), span)])
+
+    def waits(self, host: str, span: Span) -> Iterator[Obstacle]:
+        for subject in (STORE, "readiness:apiserver"):
+            for wait in self._decisions.waits_of(host, subject, *span):
+                yield Obstacle(Span(wait.since, self._decisions.end_of(wait)), wait)
+
+    def _on_link(self, host: str, silence: Silence, span: Span) -> Iterator[Iterable[Obstacle]]:
+        """Yields the obstacles in groups, those first that let nothing through."""
+        peer = silence.peer
+        cuts = [hits for hits in self._between(peer, host) if hits.is_cut]
+        is_answer = silence.kind.endswith("*")
+        met = [hits for hits in cuts if _is_of(hits, silence.kind) and (is_answer or hits.first.src == peer)]
+        pauses = self._downtimes(host, span)
+        yield [*(Obstacle(hits.span, hits) for hits in met), *self._downtimes(peer, span, silence.kind), *pauses]
+        yield self._lesser_hits(peer, host, silence, span)
+        yield self.waits(peer, span)
+        yield self._lesser_hits(peer, peer, silence, span)
+
+    def _before_api(self, host: str, silence: Silence, span: Span) -> Iterator[Iterable[Obstacle]]:
+        yield [*self._downtimes(host, span, silence.kind), *self._isolation(host, silence.kind)]
+        yield self.waits(host, span)
+        apiservers = self._processes.of_component("apiserver")
+        yield [found for server in apiservers for found in self._lesser_hits(host, server, silence, span)]
+
+    def _of_apiservers(self, span: Span) -> list[Obstacle]:
+        """If no apiserver could write, it does not matter which one a client has asked."""
+        found = [self.of_client(server, span) for server in self._processes.of_component("apiserver")]
+        return [obstacle for obstacles in found for obstacle in obstacles] if all(found) else []
+
+    def _of_clocks(self, hosts: Sequence[str], span: Span) -> list[Obstacle]:
+        """Timers run on monotonic clocks, which a jump does not move."""
+        faults = [fault for host in hosts for fault in self._processes.faults_on(host, *span, "clock moved")]
+        return [Obstacle(span, fault) for fault in faults if fault.action == "clockDrift"]
+
+    def _downtimes(self, host: str, span: Span, kind: str = "") -> Iterator[Obstacle]:
+        for downtime in self._processes.downtimes(host, *span):
+            is_final = kind in _LEADERS_MESSAGES and not downtime.is_pause
+            yield Obstacle(Span(downtime.since, math.inf if is_final else downtime.until), downtime)
+
+    def _between(self, one: str, other: str) -> Iterator[Hits]:
+        for link in dict.fromkeys([(one, other), (other, one)]):
+            yield from self._hits.get(link, {}).values()
+
+    def _isolation(self, host: str, kind: str = "*") -> Iterator[Obstacle]:
+        """Yields the cuts that have dropped the host's messages, and that leave it no other apiserver."""
+        apiservers = self._processes.of_component("apiserver")
+        cuts = [hits for server in apiservers for hits in self._between(host, server) if hits.is_cut]
+        cuts.sort(key=lambda hits: (not _is_of(hits, kind), hits.first.src != host, hits.spans[0]))
+        first: dict[str, Hits] = {}
+        for hits in cuts:
+            first.setdefault(hits.fault.id, hits)
+        for hits in first.values():
+            if all(self._separates(hits.fault, host, server) for server in apiservers):
+                yield Obstacle(hits.span, hits)
+
+    def _separates(self, fault: Fault, one: str, other: str) -> bool:
+        machines = self._processes.machines
+
+        def among(host: str, names: Sequence[str]) -> bool:
+            return not names or host in names or machines.get(host) in names
+
+        for effect in fault.effects:
+            for src, dst in ((one, other), (other, one)):
+                is_local = machines.get(src) == machines.get(dst)
+                if is_local and src not in effect.targets and dst not in effect.receivers:
+                    continue
+                if among(src, effect.targets) and among(dst, effect.receivers):
+                    return True
+        return False
+
+    def _lesser_hits(self, one: str, other: str, silence: Silence, span: Span) -> Iterator[Obstacle]:
+        """Yields the hits within the span that have lost such a message, or held it back for long enough."""
+        for hits in self._between(one, other):
+            if not _is_of(hits, silence.kind) or hits.first.kind in ("lie", "flip"):
+                continue
+            is_delay = hits.first.how == "delayed" or hits.first.kind == "slow"
+            if is_delay and hits.longest < _SMALLEST_SHARE * silence.seconds:
+                continue
+            if any(noted.since <= span.until and span.since <= noted.until + hits.longest for noted in hits.spans):
+                yield Obstacle(hits.span, hits)
+
+
+def _is_of(hits: Hits, pattern: str) -> bool:
+    """Replies and batches have the kind of their request, with an ending. The hits of disks and APIs have no kind."""
+    kind = hits.first.kind
+    return hits.first.how in ("disk", "api") or fnmatchcase(kind, pattern) or fnmatchcase(kind, f"{pattern}.*")
+
+
+def _fewest(span: Span, groups: Iterable[Iterable[Obstacle]]) -> list[Obstacle]:
+    """Takes from each group in turn the obstacles that account for most of what is still unexplained."""
+    chosen: list[Obstacle] = []
+    gaps = [span]
+
+    def gain(obstacle: Obstacle) -> float:
+        return sum(obstacle.span.within(gap).seconds for gap in gaps)
+
+    for group in groups:
+        candidates = list(group)
+        while candidates:
+            best = max(candidates, key=gain)
+            if gain(best) <= (_SMALLEST_SHARE * span.seconds if chosen else 0.0):
+                break
+            chosen.append(Obstacle(best.span.within(span), best.cause))
+            around = (Span(-math.inf, best.span.since), Span(best.span.until, math.inf))
+            gaps = [rest for gap in gaps for side in around if (rest := gap.within(side)).seconds]
+        if sum(gap.seconds for gap in gaps) <= _UNEXPLAINED_SHARE * span.seconds:
+            break
+    return chosen

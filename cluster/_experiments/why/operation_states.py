@@ -1,0 +1,31 @@
+"""Why an operation of a run has failed, or has no known outcome."""
+
+from __future__ import annotations
+
+from cluster._experiments.history.record import Operation
+from cluster._experiments.why.answer import Step
+from cluster._experiments.why.causes import Causes
+from cluster._experiments.why.chain import Link, State, derived
+from cluster._experiments.why.object_states import service_state
+from cluster._experiments.why.obstacles import Span, instant
+
+
+def operation_state(causes: Causes, number: int) -> State:
+    evidence = causes.indexes.evidence
+    operation, subject = evidence.operations[number], f"op/{number}"
+    what = f"{operation.function} {operation.key}".strip()
+    if operation.outcome == "ok":
+        step = Step(operation.end, operation.client, f"got an answer to {what}", "operation", subject)
+        return State(f"Operation {number} was answered", consequences=[derived(step, origin="request")])
+    end = min(operation.failure.time if operation.failure else operation.end, evidence.now)
+    text = f"gave up {what} after {end - operation.start:.2g} s: {operation.error or 'no answer'}"
+    step = Step(end, operation.client, text, "operation", subject)
+    found = _obstacles(causes, operation, Span(operation.start, instant(end).until))
+    outcome = "failed" if operation.outcome == "fail" else "has no known outcome"
+    return State(f"Operation {number} ({what}) {outcome}", [derived(step, found)])
+
+
+def _obstacles(causes: Causes, operation: Operation, span: Span) -> list[Link]:
+    if operation.asks_service:
+        return list(service_state(causes, f"Service/{operation.service}", span.since).waits)
+    return causes.obstructed(causes.indexes.obstacles.of_request(operation.client, span))

@@ -1,0 +1,109 @@
+"""The hosts of a cluster, and the times in which each did not run."""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from operator import attrgetter
+
+from cluster._experiments.history.effects import Effect, EffectKind
+from cluster._experiments.why.evidence import Evidence, Fault
+from cluster._world.journal import Record
+
+_ENDS = ("crash", "exit", "exited", "poweroff", "remove")
+PROCESS_EVENTS = (*_ENDS, "boot", "pause", "resume")
+
+
+@dataclass(slots=True, eq=False)
+class Downtime:
+    """`event` is the journal's event that began it, with the `rule` that killed the host or the `error` of its exit."""
+
+    host: str
+    event: str
+    since: float
+    until: float = math.inf
+    rule: str = ""
+    error: str = ""
+
+    @property
+    def is_pause(self) -> bool:
+        return self.event == "pause"
+
+
+def kubelet_of(node: str) -> str:
+    return f"kubelet-{node.rpartition('-')[2]}"
+
+
+def component_of(host: str) -> str:
+    return host.rpartition("-")[0]
+
+
+class Processes:
+    def __init__(self, evidence: Evidence, notes: Iterable[Record]) -> None:
+        self.machines = evidence.machines
+        self.fault_of_rule = {rule: fault for fault in evidence.faults for rule in fault.rules}
+        self._by_component: dict[str, list[str]] = {}
+        for host in sorted(self.machines):
+            self._by_component.setdefault(component_of(host), []).append(host)
+        self._effects: dict[str, list[tuple[Fault, Effect]]] = {}
+        for fault in evidence.faults:
+            for effect in fault.effects:
+                for target in effect.targets:
+                    self._effects.setdefault(target, []).append((fault, effect))
+        self._downtimes: dict[str, list[Downtime]] = {}
+        self.first_boots: dict[str, float] = {}
+        for time, _, host, _, event, data in notes:
+            if event == "boot":
+                self.first_boots.setdefault(host, time)
+            self._enter(Downtime(host, event, time, rule=data.get("rule") or "", error=data.get("error") or ""))
+
+    def _enter(self, new: Downtime) -> None:
+        downtimes = self._downtimes.setdefault(new.host, [])
+        if downtimes and downtimes[-1].until == math.inf:
+            if new.event != "boot" and not downtimes[-1].is_pause:
+                return  # the host and its supervisor both note its end
+            downtimes[-1].until = new.since
+        if new.event not in ("boot", "resume"):
+            downtimes.append(new)
+
+    def of_component(self, component: str) -> list[str]:
+        return self._by_component.get(component, [])
+
+    def downtimes(self, host: str, since: float, until: float) -> Iterator[Downtime]:
+        """Yields those that overlap the time, the latest first."""
+        downtimes = self._downtimes.get(host, ())
+        for place in reversed(range(bisect_right(downtimes, until, key=attrgetter("since")))):
+            if downtimes[place].until <= since:
+                return
+            yield downtimes[place]
+
+    def last_end(self, host: str, at: float) -> Downtime | None:
+        return next((downtime for downtime in self.downtimes(host, -math.inf, at) if not downtime.is_pause), None)
+
+    def next_end(self, host: str, after: float) -> float:
+        downtimes = self._downtimes.get(host, ())
+        for place in range(bisect_right(downtimes, after, key=attrgetter("since")), len(downtimes)):
+            if not downtimes[place].is_pause:
+                return downtimes[place].since
+        return math.inf
+
+    def faults_on(self, host: str, since: float, until: float, *kinds: EffectKind) -> list[Fault]:
+        """Returns the faults that had such an effect on the host or its machine within the time, the latest first."""
+        found = {}
+        for target in (host, self.machines.get(host, "")):
+            for fault, effect in self._effects.get(target, ()):
+                if effect.kind in kinds and min(fault.since, effect.since) <= until and since <= effect.until:
+                    found[fault.id] = fault
+        return sorted(found.values(), key=attrgetter("since"), reverse=True)
+
+    def fault_behind(self, downtime: Downtime) -> Fault | None:
+        if downtime.rule in self.fault_of_rule:
+            return self.fault_of_rule[downtime.rule]
+        host, at = downtime.host, downtime.since
+        if downtime.is_pause:
+            faults = self.faults_on(host, at, at, "stopped")
+        else:
+            faults = self.faults_on(host, at, at, "ended", "powered off", "removed")
+        return next(iter(faults or self.faults_on(host, at, at, "ambushed")), None)

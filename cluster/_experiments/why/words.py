@@ -1,0 +1,128 @@
+"""The words for what is no component's decision: faults, users' writes, lost messages and ended processes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from cluster._experiments.history.effects import NOT_RUNNING, ON_LINKS, Effect, EffectKind
+from cluster._experiments.why.change_index import kind_of, name_of
+from cluster._experiments.why.evidence import Fault
+from cluster._world.decisions.values import Aspect, Change
+from cluster._world.hindrances import Hindrance
+
+_MAX_LISTED = 3
+_EFFECTS: Mapping[EffectKind, str] = {
+    "powered off": "{who} lost power",
+    "removed": "{who} {was} removed",
+    "ended": "{who} {was} killed",
+    "stopped": "{who} {was} paused",
+    "evicted": "{who} {was} evicted",
+    "cordoned": "{who} {was} cordoned",
+    "deleted": "{who} {was} deleted",
+    "joined": "{who} joined",
+    "made leader": "the leadership was moved to {who}",
+    "strained": "{who} {was} put under stress",
+    "clock moved": "the clock of {who} was wrong",
+    "disk slowed": "the disk of {who} was slow",
+    "disk failing": "the disk of {who} failed",
+    "damaged": "the disk of {who} was damaged",
+    "wiped": "the disk of {who} was wiped",
+    "stale": "{who} served stale data",
+    "events missed": "{who} left out watch events",
+    "refusing": "{who} {was} made to refuse or delay requests",
+    "lossy": "messages of {who} were lost",
+    "slowed": "messages of {who} were delayed",
+}
+_CHANGES: Mapping[Aspect, str] = {
+    "created": "created {it}",
+    "removed": "removed {it}",
+    "deleting": "deleted {it}",
+    "bound": "bound {it} to {value}",
+    "ended": "declared {it} {value}",
+    "spec": "changed {it}",
+    "taints": "changed the taints of {it}",
+    "labels": "changed the labels of {it}",
+}
+_HITS = {
+    "dropped": "sent {kind} to {dst}, and the network dropped it",
+    "stalled": "sent {kind} to {dst} on a connection that the cut had stalled",
+    "delayed": "sent {kind} to {dst}, and the network delayed it by {seconds:.2g} s",
+    "disk": "met the fault of its disk ({kind})",
+    "api": "sent a request that met the fault of {dst} ({kind})",
+}
+
+
+def listed(names: Sequence[str], noun: str = "") -> str:
+    if len(names) > _MAX_LISTED + 1:
+        return f"{', '.join(names[:_MAX_LISTED])} and {len(names) - _MAX_LISTED} more {noun}".rstrip()
+    return f"{', '.join(names[:-1])} and {names[-1]}" if len(names) > 1 else "".join(names)
+
+
+def counted(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+
+
+def title(subject: str) -> str:
+    """Pods and nodes go by their names alone."""
+    kind, name = kind_of(subject), name_of(subject)
+    return name if kind in ("Pod", "Node", name) else f"{kind} {name}"
+
+
+def fault_clause(fault: Fault) -> str:
+    """Returns what can follow "because", such as "worker-1 lost power"."""
+    if cuts := [effect for effect in fault.effects if effect.kind == "cut"]:
+        return _cut_clause(cuts)
+    for kind, words in _EFFECTS.items():
+        effects = [effect for effect in fault.effects if effect.kind == kind]
+        if kind in ON_LINKS and effects:
+            names = _smallest_side(effects)
+        else:
+            names = [target for effect in effects for target in effect.targets]
+        if names:
+            return _about(names, words)
+    return f"you injected the fault `{fault.text}`"
+
+
+def _about(targets: Sequence[str], words: str) -> str:
+    names = list(dict.fromkeys(map(name_of, targets)))
+    return words.format(who=listed(names), was="was" if len(names) == 1 else "were")
+
+
+def _smallest_side(effects: Sequence[Effect]) -> list[str]:
+    sides = [list(side) for effect in effects for side in (effect.targets, effect.receivers) if side]
+    return min(sides, key=len, default=[])
+
+
+def _cut_clause(cuts: Sequence[Effect]) -> str:
+    sides = {side for cut in cuts for side in (cut.targets, cut.receivers)}
+    if len(sides) != 2:
+        return "the network was partitioned"
+    near = _smallest_side(cuts)
+    (far,) = sides - {tuple(near)}
+    clause = _about(near, "{who} {was} cut off")
+    return f"{clause} from {listed(far)}" if 0 < len(far) < _MAX_LISTED else clause
+
+
+def heal_text(fault: Fault) -> str:
+    """It is empty for a fault that was a single act."""
+    lasting = (*ON_LINKS, *NOT_RUNNING, "powered off", "cordoned", "refusing", "stale", "disk slowed", "disk failing")
+    if any(effect.kind in lasting and not effect.lingers for effect in fault.effects):
+        return f"ended the fault: {fault.text}"
+    return ""
+
+
+def change_text(change: Change, replicas_before: object) -> str:
+    it, aspects = title(change.subject), change.aspects
+    if type(replicas_before) is int and aspects.get("spec", replicas_before) != replicas_before:
+        return f"scaled {it} from {replicas_before} to {aspects['spec']}"
+    for aspect, words in _CHANGES.items():
+        if aspect in aspects:
+            return words.format(it=it, value=aspects[aspect])
+    ready = aspects.get("ready")
+    if type(ready) is int:
+        return f"listed {counted(ready, 'ready endpoint')} in {it}"
+    return f"declared {it} ready" if ready else f"declared {it} not ready"
+
+
+def hit_text(hit: Hindrance) -> str:
+    return _HITS[hit.how].format_map(hit._asdict())
