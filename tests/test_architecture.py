@@ -231,6 +231,12 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *REACH,
     ),
     "cluster._kubernetes.scheduler": REACH,
+    "cluster._experiments.why.main_chain": (
+        "cluster._experiments.why",
+        "cluster._experiments.checkers.checker",
+        "cluster._experiments.history",
+        *GROUND,
+    ),
     "cluster._experiments.why": ("cluster._experiments.history", "cluster._base.units", *API, *GROUND),
     "cluster._experiments.report": (
         "cluster._experiments.why",

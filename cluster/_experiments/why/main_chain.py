@@ -1,0 +1,113 @@
+"""Chooses the one answer that tells most about a run. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import islice
+from typing import NamedTuple
+
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.checker import Finding, Verdict
+from cluster._experiments.history.run import EVENT_SPOOLING, Run, TimelineEvent
+from cluster._experiments.why.answer import Answer
+from cluster._experiments.why.explainer import Explainer
+from cluster._world.decisions.values import subject_of
+
+MAX_TRIED = 12
+"""Subjects of each sort that are explained. A long run has thousands, and its report must not wait for them."""
+_TELLING = ("replaced pod", "new leader", "marked node")
+"""The kinds of reactions, those first whose chains pass through the most components."""
+
+
+class Question(NamedTuple):
+    """A subject as it was at a time, or else at the end of the run."""
+
+    subject: str
+    at: float | None = None
+
+
+def main_chain(explainer: Explainer, run: Run, verdict: Verdict) -> Answer | None:
+    """Returns the answer about what a failed check or condition names, or else the most telling reaction to a fault."""
+    return failure_chain(explainer, run, verdict) or _most_telling_reaction(explainer)
+
+
+def failure_chain(explainer: Explainer, run: Run, verdict: Verdict) -> Answer | None:
+    """Returns an answer about what has failed, if one leads to a fault or says what is awaited."""
+    of_failures = list(answers(explainer, _failures(run, verdict)))
+    for answer in of_failures:
+        if answer.faults:
+            return answer
+    for answer in of_failures:
+        if answer.steps[-1].waits:
+            return answer
+    return None
+
+
+def answers(explainer: Explainer, questions: Iterable[Question]) -> Iterator[Answer]:
+    """Yields the answers that have steps, to the first of these questions."""
+    for question in islice(questions, MAX_TRIED):
+        try:
+            answer = explainer.explain(question.subject, at=question.at)
+        except UsageError:
+            continue  # a check may name an object about which nothing was decided
+        if answer.steps:
+            yield answer
+
+
+def _failures(run: Run, verdict: Verdict) -> Iterator[Question]:
+    """Yields what the violated checks and conditions name. Violations that the scenario expects come last."""
+    violated = [result for result in verdict.results if result.finding.outcome == "violated"]
+    for result in violated:
+        if not result.as_expected:
+            yield from _named_by_check(run, result.finding)
+    for moment in run.moments:
+        if moment.outcome == "violated":
+            yield from named_by_condition(moment)
+    for result in violated:
+        if result.as_expected:
+            yield from _named_by_check(run, result.finding)
+
+
+def _named_by_check(run: Run, finding: Finding) -> Iterator[Question]:
+    # The last object of a proof is the one that broke the rule.
+    for kind, key, revision in reversed(finding.evidence.get("objects") or ()):
+        subject = f"{kind}/{key}"
+        yield Question(subject, _seen_at(run, kind, subject, str(revision)))
+    for number in finding.evidence.get("operations") or ():
+        if number in range(len(run.operations)) and run.operations[number].outcome != "ok":
+            yield Question(f"op/{number}")
+
+
+def _seen_at(run: Run, kind: str, subject: str, revision: str) -> float | None:
+    for event in EVENT_SPOOLING.select(run.events, (kind,)):
+        if event.object["metadata"].get("resourceVersion") == revision and subject_of(kind, event.object) == subject:
+            return event.time
+    return None
+
+
+def named_by_condition(moment: TimelineEvent) -> Iterator[Question]:
+    if moment.condition is None or not moment.condition.name:
+        return
+    if moment.condition.subject == "object":
+        yield Question(moment.condition.name, moment.time)  # it begins with the kind
+        return
+    kind = "Service" if moment.about == "EndpointSlice" else moment.about
+    yield Question(f"{kind}/{moment.condition.name}", moment.time)
+
+
+def _most_telling_reaction(explainer: Explainer) -> Answer | None:
+    reactions = explainer.reactions()
+    for kind in _TELLING:
+        questions = [Question(each.subject, each.time) for each in reactions if each.kind == kind]
+        questions.sort(key=_is_secondary)
+        for answer in answers(explainer, questions):
+            if answer.faults:
+                return answer
+    return None
+
+
+def _is_secondary(question: Question) -> bool:
+    """The user's own pods tell more than the cluster's, and the store's leader more than the holder of a Lease."""
+    if question.subject.startswith("leader:"):
+        return question.subject != "leader:store"
+    return question.subject.startswith("Pod/kube-system/")
