@@ -1,7 +1,9 @@
 """Failover of pods: for each fault that disconnected or stopped a node, the measured and the predicted time of each
 step.
 
-Finds the nodes and workloads; `cluster._experiments.checkers.failover_timeline` measures and predicts.
+Finds the nodes and workloads; `cluster._experiments.checkers.failover_timeline` measures and predicts. The times
+are the observer's. The explainer says which fault has marked a node, and which deleted and new pods belong to its
+failover. Only where no reasons are recorded, as in an old run or under Kubernetes' own manager, does their order count.
 """
 
 from __future__ import annotations
@@ -16,11 +18,13 @@ from cluster._base.config import Timing
 from cluster._base.spool import Spool
 from cluster._experiments.checkers.failover_timeline import STEPS, FailoverStep, FailoverTimeline
 from cluster._experiments.checkers.lost_hosts import lost_nodes
-from cluster._experiments.history.run import EVENT_SPOOLING, Run
+from cluster._experiments.history.run import EVENT_SPOOLING, ObjectEvent, Run
+from cluster._experiments.report.explanation.reasons import Reasons
 from cluster._experiments.report.fault_bands import Band, fault_bands
 from cluster._experiments.report.federation import clusters_of
 from cluster._experiments.report.messages import Message
-from cluster._kubernetes.api.meta import condition, controller_of, key_of, labels_of, name_of, uid_of
+from cluster._experiments.why.main_chain import Question
+from cluster._kubernetes.api.meta import condition, controller_of, deleting, key_of, labels_of, name_of, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_terminal
 
 RENEWALS = ("lease.renew", "lease.update", "lease.patch")
@@ -48,6 +52,41 @@ class NodeFailover:
     not_due: tuple[str, ...] = ()
 
 
+class _Links:
+    """Tells from the recorded decisions what only happened at the same time as a failover."""
+
+    def __init__(self, run: Run) -> None:
+        self._reasons = Reasons(run)
+        # Such a manager's evictions are missing even from a chain that reaches the fault through a silent kubelet.
+        self._is_foreign = bool(run.meta.labs) or "kube-controller-manager" in run.meta.programs.values()
+        self._evictions: dict[tuple[str, bool], set[str] | None] = {}
+        """The evicted pods in the chain of a pod's creation or deletion. None means that the chain is not recorded."""
+
+    def blames_other_faults(self, node: str, marked: float, fault: str) -> bool:
+        chains = self._reasons.chains([Question(f"Node/{node}", marked)])
+        return any(chain.faults and fault not in chain.faults for chain in chains)
+
+    def has_other_cause(self, event: ObjectEvent, clock: FailoverTimeline) -> bool:
+        """Says whether a pod was deleted or created for another reason than the eviction of the clock's victims."""
+        pod = event.object
+        if not clock.labels.items() <= labels_of(pod).items():
+            return False
+        is_victim = uid_of(pod) in clock.victims
+        if is_victim and not deleting(pod) and event.type != "DELETED":
+            return False
+        key = uid_of(pod), is_victim
+        if key not in self._evictions:
+            self._evictions[key] = self._evicted_before(event)
+        evicted = self._evictions[key]
+        return evicted is not None and evicted.isdisjoint(clock.victims.values())
+
+    def _evicted_before(self, event: ObjectEvent) -> set[str] | None:
+        chains = self._reasons.chains([Question(f"Pod/{key_of(event.object)}", event.time)])
+        if not chains or self._is_foreign:
+            return None
+        return {step.subject.rpartition("/")[2] for step in chains[0].steps if step.rule == "taint-evicted"}
+
+
 def compare_to_prediction(step: FailoverStep) -> str:
     """ "not observed", "as predicted", "0.310 s earlier than predicted" or "1.200 s later than predicted"."""
     if step.seconds is None:
@@ -72,18 +111,19 @@ def node_failovers(run: Run, messages: Sequence[Message] = ()) -> list[NodeFailo
     if run.members:
         return [
             clock
-            for name, part in clusters_of(run, journal=False).items()
+            for name, part in clusters_of(run, journal=bool(run.strikes)).items()
             for clock in _of_member(name, part, messages)
         ]
     timing = timing_of(run)
     if timing is None or not run.events:
         return []
     found: list[NodeFailover] = []
+    links = _Links(run)
     for band in fault_bands(run):
         if nodes := sorted({loss.name for loss in lost_nodes(run, band.strike) if loss.is_replaceable}):
             objects = _as_of(run, band.since)
             for node in nodes:
-                found.extend(_of_node(node, objects, band, run, timing, messages))
+                found.extend(_of_node(node, objects, band, run, timing, messages, links))
     return found
 
 
@@ -94,7 +134,7 @@ def _of_member(name: str, run: Run, messages: Sequence[Message]) -> list[NodeFai
 
 
 def _of_node(
-    node: str, objects: _Objects, band: Band, run: Run, timing: Timing, messages: Sequence[Message]
+    node: str, objects: _Objects, band: Band, run: Run, timing: Timing, messages: Sequence[Message], links: _Links
 ) -> Iterable[NodeFailover]:
     pods = [pod for pod in objects["Pod"].values() if pod_node(pod) == node and not pod_terminal(pod)]
     staying = [pod for pod in pods if (controller_of(pod) or {}).get("kind") == "DaemonSet"]
@@ -102,9 +142,11 @@ def _of_node(
     for workload, labels, service in _workloads(leaving, objects["Service"].values()):
         clock = FailoverTimeline(node, labels, service)
         clock.start([pod for pod in objects["Pod"].values() if labels.items() <= labels_of(pod).items()])
-        _follow(clock, band, run, timing)
+        _follow(clock, band, run, timing, links)
         detected = clock.seen.get("detected")
         if detected is None and band.until - band.since < timing.node_monitor_grace:
+            continue
+        if detected is not None and links.blames_other_faults(node, detected[0], band.strike.id):
             continue
         renewed, how = _renewed(node, band, run, messages, detected[0] if detected else band.since)
         steps = [s for s in clock.steps(renewed, timing) if service or not s.name.startswith(_ENDPOINT)]
@@ -119,7 +161,7 @@ def _of_node(
         )  # fmt: skip
 
 
-def _follow(clock: FailoverTimeline, band: Band, run: Run, timing: Timing) -> None:
+def _follow(clock: FailoverTimeline, band: Band, run: Run, timing: Timing, links: _Links) -> None:
     """Until the node is back with its pods: what happens then belongs to a later fault."""
     first = bisect_left(run.events, band.since, key=lambda e: e.time) if isinstance(run.events, Spool) else 0
     for event in map(run.events.__getitem__, range(first, len(run.events))):
@@ -130,6 +172,8 @@ def _follow(clock: FailoverTimeline, band: Band, run: Run, timing: Timing) -> No
                 return
             if event.kind == "Node" and name_of(event.object) == clock.node and _is_back(event.object):
                 return
+        if event.kind == "Pod" and links.has_other_cause(event, clock):
+            continue
         clock.feed(event.kind, event.type, event.object, event.time)
         if clock.done():
             return

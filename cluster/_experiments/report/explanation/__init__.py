@@ -3,6 +3,7 @@
 section     a part of the explanation, and its form for the terminal
 scope       the Services, pods and faults of the subject, to which an explanation is limited
 faults      the faults with which each part begins, and what they struck
+reasons     the recorded causes of what the other parts name, as `capstan why` gives them
 scenes      what was seen when a condition failed
 outages     when an application did not answer, which clients got what, and what was behind it
 own_clients why a client of the user could not work, and what happened around a violation that it saw
@@ -29,9 +30,12 @@ from cluster._experiments.report.explanation.operators import leaders, webhooks
 from cluster._experiments.report.explanation.outages import outages
 from cluster._experiments.report.explanation.own_clients import client_problems, violations
 from cluster._experiments.report.explanation.pod_network import loopback_hints
+from cluster._experiments.report.explanation.reasons import Reasons
 from cluster._experiments.report.explanation.scenes import last_scene, scenes
 from cluster._experiments.report.explanation.section import Section, as_lines, each_log_once
 from cluster._experiments.report.federation import clusters_of
+from cluster._experiments.why.formats import as_text
+from cluster._experiments.why.main_chain import failure_chain
 
 __all__ = ["Section", "explain", "explanation_lines", "violation_times"]
 
@@ -86,4 +90,16 @@ def explanation_lines(run: Run, verdict: Verdict, *, with_mistakes: bool = True)
     webhooks that failed, since requests may have passed them unchecked."""
     if verdict.outcome == "holds" and all(result.finding.outcome == "ok" for result in verdict.results):
         return as_lines(webhooks(run))
-    return as_lines([part for part in explain(run, verdict) if with_mistakes or part.title != MISTAKES])
+    sections = [part for part in explain(run, verdict) if with_mistakes or part.title != MISTAKES]
+    return [*as_lines(sections), *_chain_lines(run, verdict, sections)]
+
+
+def _chain_lines(run: Run, verdict: Verdict, sections: Iterable[Section]) -> list[str]:
+    """Returns one chain in full: the first of the sections, or else that of what a violated check names."""
+    chain = next((chain for part in sections for chain in part.chains), None)
+    if chain is None and run.strikes and not run.members:
+        chain = failure_chain(Reasons(run).explainer, run, verdict)
+    if chain is None:
+        return []
+    headline, *steps = as_text(chain).split("\n")
+    return [f"Why: {headline} These times count from {chain.steps[0].time:.1f} s.", *steps]

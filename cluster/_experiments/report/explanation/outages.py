@@ -1,7 +1,8 @@
 """Finds the times in which an application did not answer, and says which clients got what and what was behind it.
 
 The faults come first. The record does not say why a pod answered as it did, so a sentence begins with "Cause" only for
-requests that were refused by a Service without endpoints, and otherwise with "At the same time".
+requests that were refused by a Service without endpoints, and otherwise with "At the same time". Why a Service lost
+an endpoint is recorded, and the explainer says it.
 """
 
 from __future__ import annotations
@@ -22,10 +23,12 @@ from cluster._experiments.history.record import FailureKind, Operation
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation import faults, own_clients, pods, services
+from cluster._experiments.report.explanation.reasons import Reasons
 from cluster._experiments.report.explanation.scope import Scope, is_of_application, scope_of
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
 from cluster._experiments.report.explanation.services import ServiceHistory
 from cluster._experiments.report.templates import some_of
+from cluster._experiments.why.main_chain import Question
 from cluster._kubernetes.api import meta
 
 CALM = 2.0
@@ -65,7 +68,8 @@ def outages(run: Run) -> list[Section]:
         return []
     seen = observation_of(run)
     histories = services.histories(seen.events)
-    explained = [_explain(run, outage, seen, histories) for outage in found[:MAX_OUTAGES]]
+    reasons = Reasons(run)
+    explained = [_explain(run, outage, seen, histories, reasons) for outage in found[:MAX_OUTAGES]]
     if rest := found[MAX_OUTAGES:]:
         since, until = min(outage.since for outage in rest), max(outage.until for outage in rest)
         count = counted(sum(len(outage.failed) for outage in rest), "request")
@@ -110,14 +114,19 @@ def _without_single_failures(requests: Sequence[Operation]) -> list[Operation]:
     return sorted(kept, key=lambda request: request.start) if any(each.outcome == "ok" for each in kept) else []
 
 
-def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[ServiceHistory]) -> Section:
+def _explain(
+    run: Run, outage: Outage, seen: Observation, histories: Sequence[ServiceHistory], reasons: Reasons
+) -> Section:
     since, until = outage.since, outage.until
     objects = pods.objects_at(seen.events, (since + until) / 2)
     scope, never = scope_of(run, histories, outage.requests), _never_answered(outage)
     if never:  # what a pod has never reached is not known, and may be the reason
         scope = scope.with_its_namespaces(histories)
     had_worked = len(never) < len({_workload(request) for request in outage.failed})
-    near = faults.in_force(run, scope, since - AFTERMATH, _end(outage)) if had_worked else []
+    chains = reasons.chains(_lost_endpoints(outage, scope)) if had_worked else []
+    near = reasons.faults(chains)
+    if had_worked:  # a fault can also spoil requests without any decision of a component
+        near += [fault for fault in faults.in_force(run, scope, since - AFTERMATH, _end(outage)) if fault not in near]
     blind = any(gap.kind == "EndpointSlice" and gap.since < until and since < gap.until for gap in seen.gaps)
     sentences = [
         *_faults(run, near, outage, seen, scope),
@@ -126,6 +135,7 @@ def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[Se
         *_from_the_start(run, outage, never, histories),
         *_services(outage, scope, objects, never=bool(never), blind=blind),
         *(_departures(outage, scope) if had_worked and not near else ()),
+        *(chain.headline for chain in chains),
     ]
     # Probes often fail while an application starts. That explains nothing about one that has answered since.
     began = -math.inf if never else run.meta.phases.get("timeline", (-math.inf,))[0]
@@ -135,7 +145,8 @@ def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[Se
     if near and not outage.failed[0].asks_service:  # in the access log of a web server, the numbers are the news
         run = replace(run, logs=own_clients.without_routine(run.logs, min(since, near[0].since)))
     logs = _logs(run, outage, unwell, _tiers(scope, near), objects)
-    return section(f"Outage of {outage.target} from {since:.1f} s to {until:.1f} s", since, until, sentences, logs)
+    title = f"Outage of {outage.target} from {since:.1f} s to {until:.1f} s"
+    return replace(section(title, since, until, sentences, logs), chains=tuple(chains))
 
 
 def _end(outage: Outage) -> float:
@@ -264,6 +275,15 @@ def _empty_spans(outage: Outage, history: ServiceHistory, *, is_asked: bool) -> 
     harmless = answered[-1] - CALM if answered and not is_asked else -math.inf
     spans = (span for span in history.spans if not span.pods and outage.since < span.until)
     return [span for span in spans if harmless <= span.since <= outage.until]
+
+
+def _lost_endpoints(outage: Outage, scope: Scope) -> list[Question]:
+    """Returns a question for each Service, about the last pod that left its endpoints before the outage ended."""
+    questions = []
+    for history in scope.services:
+        left = list(history.departures(outage.since - AFTERMATH, _end(outage)))
+        questions += [Question(f"Pod/{pod}", time) for time, pod in left[-1:]]
+    return list(dict.fromkeys(questions))
 
 
 def _departures(outage: Outage, scope: Scope) -> Iterator[str]:

@@ -11,8 +11,10 @@ from cluster._experiments.checkers.grounds import OF_PODS
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, observer_events
 from cluster._experiments.history.run import Run, TimelineEvent
 from cluster._experiments.report.explanation import faults, own_clients, pods, services
+from cluster._experiments.report.explanation.reasons import Reasons
 from cluster._experiments.report.explanation.scope import Scope, around, scope_of
 from cluster._experiments.report.explanation.section import Section, section
+from cluster._experiments.why.main_chain import Question, named_by_condition
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.table_convertor import table
 
@@ -55,14 +57,23 @@ def _scene(run: Run, title: str, time: float, failed: Sequence[TimelineEvent], s
         *pods.describe(groups, objects),
         *(pods.warnings(run, time - RECENT, time, groups, scope) if failed or groups else ()),
     ]
-    near = faults.listed(run, faults.in_force(run, scope, time - RECENT, time)) if seen else []
+    questions = [question for moment in failed for question in named_by_condition(moment)]
+    questions += [Question(f"Pod/{meta.key_of(group.pod)}", time) for group in groups]
+    reasons = Reasons(run)
+    chains = [chain for chain in reasons.chains(questions) if chain.faults]
+    seen += [chain.headline for chain in chains]
+    if chains and len(chains) == len(questions):
+        named = reasons.faults(chains)
+    else:  # a program may fail of a fault without any decision of a component, and an old run has no decisions
+        named = faults.in_force(run, scope, time - RECENT, time)
+    near = faults.listed(run, named) if seen else []
     if near and run.meta.own_clients:
         run = replace(run, logs=own_clients.without_routine(run.logs, min(fault.since for fault in run.strikes)))
     # A container that keeps crashing has replaced its log of that time by the end of the run.
     logs = [
         log for group in groups for log in pods.excerpts(run, [group], -math.inf, time) or pods.excerpts(run, [group])
     ]
-    return section(title, time, time, [*near, *seen], logs[: 2 * pods.MAX_GROUPS])
+    return replace(section(title, time, time, [*near, *seen], logs[: 2 * pods.MAX_GROUPS]), chains=tuple(chains))
 
 
 def _scope(run: Run, failed: Sequence[TimelineEvent]) -> Scope:

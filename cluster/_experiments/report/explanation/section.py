@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from cluster._base.printable import printable
 from cluster._experiments.report import code_spans
 from cluster._experiments.report.templates import shorten
+from cluster._experiments.why.answer import Answer
 
 MAX_SENTENCE = 400
 """Characters of one sentence or line of a log."""
@@ -32,6 +33,8 @@ class Section:
     until: float
     sentences: tuple[str, ...]
     logs: tuple[Excerpt, ...]
+    chains: tuple[Answer, ...] = ()
+    """The recorded causes whose headlines are among the sentences."""
 
 
 def section(title: str, since: float, until: float, sentences: Iterable[str], logs: Iterable[Excerpt]) -> Section:
