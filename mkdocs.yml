@@ -41,6 +41,7 @@ nav:
       - Does my application survive?: guides/survive.md
       - Run your application: guides/run-your-application.md
       - Break a running cluster: guides/faults.md
+      - Ask why: guides/why.md
       - Use the live page: guides/live-page.md
       - Write a scenario: guides/scenarios.md
       - Hunt for failures: guides/hunt.md

@@ -26,10 +26,12 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.runs import run
     from cluster._entrances.admin.survive.answer import Survival
     from cluster._entrances.admin.survive.request import survive
+    from cluster._entrances.admin.why import Answer
 
     __version__: str
 
 __all__ = [
+    "Answer",
     "AsyncCluster",
     "AsyncFault",
     "AsyncFederation",

@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 PLACES = {
+    "Answer": "cluster._entrances.admin.why",
     "AsyncCluster": "cluster._entrances.admin.handle",
     "AsyncFault": "cluster._entrances.admin.handle",
     "AsyncFederation": "cluster._entrances.admin.federation.handle",

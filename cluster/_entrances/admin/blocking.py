@@ -203,6 +203,7 @@ class Cluster:
     status = _blocking(AsyncCluster.status)
     exposed_ports = _blocking(AsyncCluster.exposed_ports)
     find = _blocking(AsyncCluster.find)
+    why = _blocking(AsyncCluster.why)
     diagnose = _blocking(AsyncCluster.diagnose)
     sleep = _blocking(AsyncCluster.sleep)
     apply = _blocking(AsyncCluster.apply)

@@ -39,6 +39,7 @@ from cluster._world.proc.world import by_fault, faults_in
 if TYPE_CHECKING:
     from cluster._entrances.admin.doctor.finding import Finding
     from cluster._entrances.admin.survive.answer import Survival
+    from cluster._entrances.admin.why import Answer
     from cluster._experiments.history.run import InjectedFault
     from cluster._experiments.scenario.model import Scenario
     from cluster._experiments.survival.bench import Step
@@ -218,6 +219,14 @@ class AsyncCluster:
         """Returns the hosts, machines or pods that a target such as `leader:store` means now."""
         await self._running.live.shape()
         return await self._running.injector.find(target)
+
+    async def why(self, subject: str, namespace: str = "", *, at: float | str | None = None) -> Answer:
+        """Says why a subject such as "pod/web-0" or "leader:store" is as it is, as `capstan why` does.
+
+        With `at` it explains an earlier state. That is a value of `time()`, or a time before now such as "-30s"."""
+        from cluster._entrances.admin.why import ask, evidence_in_context
+
+        return ask(evidence_in_context(self._running.live), subject, namespace, at)
 
     async def diagnose(self) -> Sequence[Finding]:
         """Returns what `capstan doctor` finds."""

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from cluster._base.name_ranges import summary
 
 if TYPE_CHECKING:
+    from cluster._entrances.admin.why import Answer
     from cluster._experiments.checkers.checker import CheckResult, Risk
     from cluster._experiments.history.run import Run
     from cluster._world.interface import HostStatus
@@ -81,6 +82,14 @@ class Result:
 
     def __bool__(self) -> bool:
         return self.outcome == "holds"
+
+    def why(self, subject: str, namespace: str = "", *, at: float | str | None = None, cluster: str = "") -> Answer:
+        """Explains a subject such as "pod/web-0", "leader:store" or "op/17", as `capstan why --run` does.
+
+        `at` is a time of the run, by default its end. `cluster` is a member of its federation."""
+        from cluster._entrances.admin.why import ask, evidence_in_run
+
+        return ask(evidence_in_run(self.run, cluster), subject, namespace, at)
 
     def _repr_html_(self) -> str:
         from cluster._experiments.checkers.registry import verdict_of

@@ -8,8 +8,8 @@ from cluster._base.units import format_number, is_bare_number
 from cluster._entrances.cli.typed_line import TypedLine
 
 DURATIONS = frozenset(
-    "--around --calm --for --jitter --lag --settle --shrink-for --since --start-time --timeout --within delay".split()
-)
+    "--around --at --calm --for --jitter --lag --settle --shrink-for --since --start-time --timeout --within".split()
+) | {"delay"}
 SHARES = frozenset({"--at-least", "--availability", "loss"})
 """Both hold options, which mean the same in every command, and commands whose first argument is such a value."""
 

@@ -9,6 +9,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "status": ("lifecycle", "Show machines, processes, faults and the store's leader."),
         "ls": ("clusters", "List all clusters of your account, in whatever folder."),
         "ui": ("ui", "See the cluster in a browser, and break it with a click."),
+        "why": ("why", "Say why something happened or waits, back to the fault or request."),
         "doctor": ("doctor.command", "Say what is wrong with a cluster, and what mends it."),
         "node": ("lifecycle", "Add a worker to the running cluster, or remove one."),
         "federation": ("federation", "Run several clusters under one hub: up, status, join, leave, down."),
@@ -86,7 +87,7 @@ FIRST_HELP = {
     "Begin here": ("survive", "tour"),
     "Run a cluster": ("up", "status", "ui", "ls", "doctor", "down"),
     "Use it, as with kubectl": ("apply", "get", "logs"),
-    "Break it": ("kill", "poweroff", "isolate", "partition", "heal"),
+    "Break it": ("kill", "poweroff", "isolate", "partition", "why", "heal"),
     "Test and learn": ("run", "hunt", "gym", "lab"),
 }
 """The commands that `capstan --help` shows, in the order in which a newcomer wants them."""

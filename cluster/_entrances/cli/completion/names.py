@@ -31,6 +31,8 @@ def survival_faults(line: TypedLine, begun: str) -> Iterable[str]:
 
 
 def formats(line: TypedLine, begun: str) -> Iterable[str]:
+    if line.name == "why":
+        return ("json", "mermaid")
     of_objects = {"get": ("wide", "yaml", "name"), "apply": ("yaml", "name"), "create": ("yaml", "name")}
     return ("json", *of_objects.get(line.name, ()))
 
@@ -90,6 +92,25 @@ def objects(line: TypedLine, begun: str) -> Iterator[str]:
     else:
         yield from (each.plural for each in KINDS.values())
         yield from live.custom_kinds(line)
+
+
+def subjects(line: TypedLine, begun: str) -> Iterable[str]:
+    """Completes from the record, which also has deleted objects and needs no apiserver."""
+    from cluster._base.errors import UsageError
+    from cluster._entrances.cli.why import chosen_evidence
+    from cluster._experiments.why.explainer import Explainer
+    from cluster._experiments.why.suggestions import as_typed
+
+    run, cluster, namespace = (["", *line.values(option)][-1] for option in ("--run", "--cluster", "--namespace"))
+    try:
+        known = Explainer(chosen_evidence(run, cluster)).subjects()
+    except (UsageError, OSError):
+        return ()
+    typed = sorted(as_typed(subject, namespace or "default") for subject in known)
+    if line.arguments:
+        kind = "/".join(line.arguments) + "/"
+        return [subject.removeprefix(kind) for subject in typed if subject.startswith(kind)]
+    return typed if "/" in begun else ["".join(subject.partition("/")[:2]) for subject in typed]
 
 
 def _names(line: TypedLine, kind: str) -> list[str]:

@@ -48,6 +48,7 @@ SOURCES = _by_name(
         "logs, exec POD, placement, container logs, container exec POD, container rm, container port": names.pods,
         "run, hunt, scenario show, scenario check, scenario convert": names.scenarios,
         "rollout ACTION": _fixed("status", "history", "undo", "pause", "resume", "restart"),
+        "why": names.subjects,
         "top": names.measured,
         "create": names.generated,
         "--output": names.formats,

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import asdict
 from typing import Any
 
+from cluster._base.program import program
 from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.admin.objects.apply import apply_one
 from cluster._entrances.admin.objects.manifests import load
@@ -208,8 +209,19 @@ async def _failover(tour: TourReport, stage: Stage) -> None:
         not early,
         f"each step came when the timing profile predicts it{', but not ' + ', '.join(early) if early else ''}",
     )
+    if clock.done():
+        await _why(tour, cluster, clock.seen["running"][1], node)
     await fault.heal()
     await wait_nodes_ready(client, [node], TIMEOUT)
+
+
+async def _why(tour: TourReport, cluster: AsyncCluster, pod: str, node: str) -> None:
+    answer = await cluster.why(f"pod/{pod}")
+    tour.write_line(f"   Each component records why it acts. `{program()} why pod/{pod}` follows those records:")
+    tour.write_line("   " + str(answer).replace("\n", "\n   "))
+    tour.data["failover"]["why"] = answer.data()
+    passes_node = any(step.subject == f"Node/{node}" for step in answer.steps)
+    tour.expect(answer.origin == "fault" and passes_node, f"the new pod's causes lead back to the loss of {node}")
 
 
 async def _after_election(

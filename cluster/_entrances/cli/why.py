@@ -1,0 +1,92 @@
+"""`why`: the chain of recorded decisions from a fault or a request to what a cluster or a run shows."""
+
+from __future__ import annotations
+
+import json
+import math
+from datetime import UTC, datetime
+from pathlib import Path
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._base.printable import printable
+from cluster._entrances.admin.option_names import cluster_option
+from cluster._entrances.admin.session import folder
+from cluster._entrances.admin.why import ask, evidence_in_folder, evidence_in_run
+from cluster._entrances.cli.output import render_table
+from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.suggestions import Suggestion, suggestions
+
+EXAMPLES = "pod/web-0, node/worker-1 or leader:store"
+
+
+@click.command("why")
+@click.argument("words", nargs=-1, metavar="[SUBJECT]")
+@click.option("--run", metavar="DIR", type=click.Path(file_okay=False), help="Ask about the run in this folder.")
+@click.option("--at", metavar="TIME", help="An earlier moment: 12.5s into a run, -30s from now, or a time from a log.")
+@click.option("-n", "--namespace", default="", help="Namespace of the object.")
+@click.option("-o", "--output", default="", help="`json` for data, or `mermaid` for a sequence diagram.")
+@cluster_option(None, "Name of the cluster, or with --run of a federation's member.  [default: dev, or the hub]")
+def why_command(
+    words: tuple[str, ...], run: str | None, at: str | None, namespace: str, output: str, cluster: str | None
+) -> int:
+    """Say why something happened, or what it waits for, back to a fault or a request of yours.
+
+    SUBJECT is an object, also a deleted one; leader:store, leader:scheduler or leader:controller-manager; or op/N, a
+    failed operation of a run. Without it, the command lists what is worth asking. It reads only files, so it also
+    works while the store has no quorum and after `down`.
+
+    \b
+    why pod/web-0
+    why deployment web -n shop
+    why leader:store --at -30s -o mermaid
+    why op/17 --run .capstan/runs/minority-with-leader-sim-3"""
+    if output not in ("", "json", "mermaid"):
+        raise UsageError(f"unknown output format {output!r}", place="-o", remedy="json or mermaid")
+    if len(words) > 2 or (len(words) == 2 and {"/", ":"} & set(words[0])):
+        raise UsageError("name one subject", place="why", remedy=f"such as {EXAMPLES}")
+    if not words and (at or namespace or output == "mermaid"):
+        raise UsageError("--at, -n and -o mermaid need a subject", place="why", remedy=f"such as {EXAMPLES}")
+    evidence = chosen_evidence(run, cluster)
+    if not words:
+        _print_suggestions(evidence, output, is_run=bool(run))
+        return 0
+    answer = ask(evidence, "/".join(words), namespace, at)
+    if output == "json":
+        print(json.dumps(answer.data(), indent=4))
+    else:
+        print(answer.mermaid() if output else answer)
+    return 0
+
+
+def chosen_evidence(run: str | None, cluster: str | None) -> Evidence:
+    if not run:
+        return evidence_in_folder(folder(cluster or "dev"))
+    from cluster._experiments.execution import run_directory  # a slow import that a cluster does without
+
+    return evidence_in_run(run_directory.load(Path(run))[0], cluster or "")
+
+
+def _print_suggestions(evidence: Evidence, output: str, *, is_run: bool) -> None:
+    found = suggestions(evidence)
+    if output:
+        print(json.dumps([each._asdict() for each in found], indent=4))
+    elif found:
+        rows = [(printable(_words(each, is_run=is_run)), printable(each.headline)) for each in found]
+        print(render_table(("ASK WHY", "ANSWER"), rows))
+    elif evidence.has_reasons:
+        print(f"Nothing waits, and nothing has failed over. You can ask about any subject, such as {EXAMPLES}.")
+    else:
+        print("No reasons are recorded here. Earlier releases and other store engines record none.")
+
+
+def _words(suggestion: Suggestion, *, is_run: bool) -> str:
+    """Returns what to type after `why`."""
+    if suggestion.at is None:
+        return suggestion.subject
+    at = math.floor(suggestion.at * 1000 + 1) / 1000  # rounded down, it would lie before the event
+    if is_run:
+        return f"{suggestion.subject} --at {at:.3f}s"
+    stamp = datetime.fromtimestamp(at, UTC).isoformat(timespec="milliseconds")
+    return f"{suggestion.subject} --at {stamp.replace('+00:00', 'Z')}"

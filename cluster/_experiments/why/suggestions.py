@@ -1,0 +1,49 @@
+"""Lists the questions that are worth asking about a cluster or a run. Pure."""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import NamedTuple
+
+from cluster._experiments.why.answer import Answer
+from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.explainer import Explainer
+from cluster._experiments.why.main_chain import Question, answers
+
+REACTIONS, WAITS, OPERATIONS = 10, 6, 3
+"""So many of each are listed, which fills twenty lines."""
+
+
+class Suggestion(NamedTuple):
+    """`subject` is spelt as a user types it. `at` is None unless the subject has another story by now."""
+
+    subject: str
+    at: float | None
+    headline: str
+
+
+def suggestions(evidence: Evidence) -> list[Suggestion]:
+    """Returns the latest reactions, what still waits, and the first operations that failed."""
+    explainer = Explainer(evidence)
+    failed = (number for number, operation in enumerate(evidence.operations) if operation.outcome != "ok")
+    questions = [Question(each.subject, each.time) for each in explainer.reactions()[-REACTIONS:]]
+    questions += map(Question, explainer.waiting()[:WAITS])
+    questions += (Question(f"op/{number}") for number in islice(failed, OPERATIONS))
+    found = [
+        _suggestion(explainer, question, answer) for question in questions for answer in answers(explainer, [question])
+    ]
+    return list(dict.fromkeys(found))
+
+
+def _suggestion(explainer: Explainer, question: Question, then: Answer) -> Suggestion:
+    now = then if question.at is None else explainer.explain(question.subject)
+    told_now = {(step.time, step.rule) for step in now.steps}
+    if all((step.time, step.rule) in told_now for step in then.steps if not step.waits):
+        return Suggestion(as_typed(question.subject), None, now.headline)
+    return Suggestion(as_typed(question.subject), question.at, then.headline)
+
+
+def as_typed(subject: str, namespace: str = "default") -> str:
+    """Returns "pod/web-0" for "Pod/default/web-0". Any other namespace than the given one stays in it."""
+    kind, slash, key = subject.partition("/")
+    return kind.lower() + slash + key.removeprefix(f"{namespace}/")
