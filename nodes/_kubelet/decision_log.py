@@ -55,9 +55,10 @@ class DecisionLog:
         if revision < 0 and _says_the_same(decision, self._unanswered):
             return
         self._unanswered = decision if revision < 0 else None
+        if self._wait is not None:
+            # The wait goes on. A decision ends only the waits of its own controller.
+            decision = decision._replace(facts={**decision.facts, "controller": "status-manager"})
         record(self._host, decision._replace(revision=revision))
-        if self._wait is not None:  # a wait holds only until the next decision, and no sync follows a write
-            record(self._host, self._wait)
 
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 

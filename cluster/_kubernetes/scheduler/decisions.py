@@ -44,9 +44,11 @@ def unschedulable(pod: PodInfo, result: ScheduleResult, nodes: Mapping[str, Node
     if result.check is not None and result.check.blocked:
         return _wait(pod.obj, "pod-blocked", {"message": result.check.blocked})
     closed = _closed_nodes(pod, result, nodes)
-    others = Counter(reason for name, reasons in result.rejected.items() if name not in closed for reason in reasons)
+    if not closed:
+        counts = Counter(reason for reasons in result.rejected.values() for reason in reasons)
+        return _wait(pod.obj, "pod-unschedulable", {"closed": {}, "reasons": dict(counts)})
     seen = [_saw_closed(nodes[name], taint) for name, taint in closed.items()]
-    return _wait(pod.obj, "pod-unschedulable", {"closed": closed, "others": dict(others)}, *seen)
+    return _wait(pod.obj, "pod-unschedulable", {"closed": closed, "others": len(nodes) - len(closed)}, *seen)
 
 
 def _closed_nodes(pod: PodInfo, result: ScheduleResult, nodes: Mapping[str, NodeInfo]) -> dict[str, str]:

@@ -9,6 +9,7 @@ Facts = Mapping[str, Any]
 
 _CLOSED = {
     "": "{node} is cordoned",
+    "node.kubernetes.io/unschedulable": "{node} is cordoned",
     "node.kubernetes.io/unreachable": "{node} is unreachable",
     "node.kubernetes.io/not-ready": "{node} is not ready",
 }
@@ -34,7 +35,10 @@ def _unschedulable(facts: Facts) -> str:
         _CLOSED.get(taint, "{node} has the taint {taint}").format(node=node, taint=taint)
         for node, taint in facts["closed"].items()
     ]
-    reasons += [f"{count} {reason}" for reason, count in facts["others"].items()]
+    if not reasons:
+        reasons = [f"{count} {reason}" for reason, count in facts["reasons"].items()]
+    elif facts["others"]:
+        reasons.append("and no other node fits")
     return f"finds no node for {facts['name']}: {', '.join(reasons) or 'there is no candidate'}"
 
 
