@@ -13,7 +13,7 @@ from cluster._experiments.why.change_index import Write, kind_of, name_of
 from cluster._experiments.why.decision_index import STORE, TAKEOVERS, Noted
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.indexes import Indexes
-from cluster._experiments.why.obstacles import Hits, Obstacle, Span, instant
+from cluster._experiments.why.obstacles import LEADERS_MESSAGES, Hits, Obstacle, Span, instant
 from cluster._experiments.why.processes import Downtime, component_of
 from cluster._experiments.why.words import change_text, hit_text, title
 from cluster._world.decisions.values import Awaited, Counted, Earlier, Saw, Silence, Started, Struck, Trigger
@@ -133,19 +133,37 @@ class Causes:
             case Counted():
                 return self._counted(noted, trigger)
             case Silence():
-                found = indexes.obstacles.behind(noted.host, trigger, span) if span else []
-                first = Span(noted.time - trigger.seconds, noted.time)
-                return self.obstructed(found or indexes.obstacles.behind(noted.host, trigger, first))
+                ended = self._former_leader(noted, trigger, noted.time - trigger.seconds)
+                found = ended or self.obstructed(self._silent(noted, trigger, span))
+                return found or self._former_leader(noted, trigger, noted.time)
             case Earlier():
                 earlier = indexes.decisions.earlier(noted, trigger)
                 return [self.decided(earlier)] if earlier else []
             case Started():
                 return [self.started(noted.host, noted.time), *self._missing_leader(noted)]
             case Struck():
-                fault = indexes.processes.fault_of_rule.get(trigger.rule)
+                fault = indexes.processes.fault_of_rule(trigger.rule, noted.time)
                 return [fault_link(fault)] if fault else []
             case Awaited():
                 return self._links_of(trigger.subject, span.since if span else noted.time)
+
+    def _former_leader(self, noted: Noted, silence: Silence, at: float) -> list[Link]:
+        """A leader is also silent because it had stopped leading by that time."""
+        if silence.kind not in LEADERS_MESSAGES:
+            return []
+        for earlier in self.indexes.decisions.back_from(noted.decision.subject, noted.time):
+            if earlier.host == silence.peer and earlier.decision.rule in TAKEOVERS:
+                return self.end_of_leadership(earlier, at)
+        return []
+
+    def _silent(self, noted: Noted, silence: Silence, span: Span | None) -> list[Obstacle]:
+        """A wait may outlast its obstacle, and then what began it is still its cause."""
+        obstacles, first = self.indexes.obstacles, Span(noted.time - silence.seconds, noted.time)
+        if span is not None:
+            since = max(first.since, min(span.since, span.until - silence.seconds))
+            if found := obstacles.behind(noted.host, silence, Span(since, span.until)):
+                return found
+        return obstacles.behind(noted.host, silence, first)
 
     def _seen(self, noted: Noted, saw: Saw) -> Write | None:
         changes, facts = self.indexes.changes, noted.decision.facts
@@ -188,7 +206,6 @@ class Causes:
         if resignation is not None and resignation.time <= min(at, ended):
             return [self.decided(resignation)]
         downtime = processes.last_end(takeover.host, ended) if ended <= at else None
-        downtime = downtime or next(processes.downtimes(takeover.host, at, at), None)
         return [self.down(downtime)] if downtime else []
 
     def _without_trigger(self, noted: Noted) -> list[Link]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from operator import attrgetter
 
@@ -47,7 +47,7 @@ class State:
 
 def fault_link(fault: Fault) -> Link:
     step = Step(fault.since, YOU, fault.text, "fault", facts={"id": fault.id, "action": fault.action})
-    return Link(("fault", fault.id), step, origin="fault", clause=fault_clause(fault), fault=fault)
+    return Link(("fault", fault.id), step, origin="fault", fault=fault)
 
 
 def derived(step: Step, causes: Sequence[Link] = (), origin: Origin | None = None, clause: str = "") -> Link:
@@ -94,7 +94,7 @@ class _Graph:
                 of_start.add(link.key)
 
 
-def answer_of(subject: str, state: State) -> Answer:
+def answer_of(subject: str, state: State, machines: Mapping[str, str]) -> Answer:
     ends = [*state.links, *state.consequences]
     graph = _Graph(ends)
     graph.drop_start(ends)
@@ -104,7 +104,7 @@ def answer_of(subject: str, state: State) -> Answer:
     end = max((step.time for step in steps), default=0.0)
     steps = sorted([*_heals(faults, end), *steps], key=attrgetter("time"))
     origin, _ = _beginnings(links)
-    return Answer(subject, _headline(state, graph), tuple(steps), origin, tuple(fault.id for fault in faults))
+    return Answer(subject, _headline(state, graph, machines), tuple(steps), origin, tuple(fault.id for fault in faults))
 
 
 def _in_order(links: Sequence[Link], graph: _Graph) -> Iterator[Step]:
@@ -122,18 +122,20 @@ def _heals(faults: Sequence[Fault], end: float) -> Iterator[Step]:
             yield Step(fault.until, YOU, text, "heal", facts={"id": fault.id})
 
 
-def _beginnings(links: Sequence[Link]) -> tuple[Origin, list[str]]:
+def _beginnings(links: Sequence[Link]) -> tuple[Origin, list[Link]]:
     in_time = sorted(links, key=attrgetter("step.time"))
     for origin in _ORIGINS:
         if found := [link for link in in_time if link.origin == origin]:
-            clauses = list(dict.fromkeys(link.clause for link in found if link.clause))
-            return origin, clauses if origin == "fault" else clauses[-1:]
+            return origin, found
     return "end of record", []
 
 
-def _headline(state: State, graph: _Graph) -> str:
-    origin, clauses = _beginnings(graph.behind(state.waits or state.history))
-    if state.waits and origin != "fault":
+def _headline(state: State, graph: _Graph, machines: Mapping[str, str]) -> str:
+    origin, beginnings = _beginnings(graph.behind(state.waits or state.history))
+    if faults := dict.fromkeys(fault_clause(link.fault, machines) for link in beginnings if link.fault):
+        return f"{state.text} because {listed(list(faults), 'faults struck')}."
+    clauses = [link.clause for link in beginnings if link.clause]
+    if state.waits:
         innermost = next((link.step for link in graph.behind(state.waits) if link.step.waits), None)
         if innermost is not None:
             return f"{state.text} because {innermost.host} {innermost.text.rstrip('.')}."
@@ -143,4 +145,4 @@ def _headline(state: State, graph: _Graph) -> str:
         return f"{state.text}, and the record does not say why."
     if origin == "start":
         return f"{state.text}, and nothing has changed that since the cluster started."
-    return f"{state.text} because {listed(clauses, 'faults struck')}."
+    return f"{state.text} because {clauses[-1]}."

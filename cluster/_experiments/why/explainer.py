@@ -44,10 +44,10 @@ class Explainer:
             return Answer(subject, _NO_REASONS, (), "no reasons")
         if operation := _OPERATION.fullmatch(subject):
             number = self._operation_number(operation[1])
-            return answer_of(f"op/{number}", operation_state(self._causes, number))
+            return answer_of(f"op/{number}", operation_state(self._causes, number), self._evidence.machines)
         subject = self._subjects.find(subject)
         now = self._evidence.now
-        return answer_of(subject, self._state(subject, now if at is None else min(at, now)))
+        return answer_of(subject, self._state(subject, now if at is None else min(at, now)), self._evidence.machines)
 
     def subjects(self) -> list[str]:
         """Returns the roles and the objects, also the deleted ones, about which something is recorded."""

@@ -6,6 +6,7 @@ from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import Causes
 from cluster._experiments.why.chain import Link, State, derived
 from cluster._experiments.why.decision_index import STORE, TAKEOVERS
+from cluster._experiments.why.obstacles import BRIEF
 from cluster._experiments.why.processes import component_of
 from cluster._experiments.why.words import listed
 
@@ -23,7 +24,8 @@ def role_state(causes: Causes, role: str, at: float) -> State:
         return State(nobody, waits=[*ended, *_candidates(causes, component, at)])
     leads = f"{takeover.host} leads the store" if role == STORE else f"{takeover.host} is the leading {component}"
     if at > takeover.time and (waits := causes.blocked(takeover.host, at)):
-        return State(f"{leads}, but cannot write,", waits=waits)
+        is_new = at < takeover.time + BRIEF
+        return State(f"{leads}, but cannot write", [causes.decided(takeover)] if is_new else [], waits)
     return State(leads, [causes.decided(takeover)])
 
 
@@ -61,7 +63,7 @@ def host_state(causes: Causes, host: str, at: float) -> State:
     if downtime := next(causes.indexes.processes.downtimes(host, at, at), None):
         return State(f"{host} is paused" if downtime.is_pause else f"{host} is down", [causes.down(downtime)])
     if waits := causes.blocked(host, at):
-        return State(f"{host} runs, but cannot do its work,", waits=waits)
+        return State(f"{host} runs, but cannot do its work", waits=waits)
     has_ended = causes.indexes.processes.last_end(host, at)
     return State(f"{host} has started again" if has_ended else f"{host} runs", [causes.started(host, at)])
 

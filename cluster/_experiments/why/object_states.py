@@ -57,7 +57,12 @@ def _awaiting_kubelet(causes: Causes, node: str, work: str, subject: str, at: fl
     blocked = causes.blocked(kubelet, at) if node else []
     if not blocked:
         return []
-    return [derived(Step(at, kubelet, f"has to {work}, and cannot", "awaits-kubelet", subject, waits=True), blocked)]
+    obstacle = "gets no write through to the API"
+    if downtime := next(causes.indexes.processes.downtimes(kubelet, at, at), None):
+        obstacle = "is paused" if downtime.is_pause else "is down"
+    return [
+        derived(Step(at, kubelet, f"has to {work}, but {obstacle}", "awaits-kubelet", subject, waits=True), blocked)
+    ]
 
 
 def _awaiting_replacement(causes: Causes, history: ObjectHistory, at: float) -> list[Link]:
@@ -108,9 +113,9 @@ def _pod(causes: Causes, pod: ObjectHistory, at: float) -> State:
     if not readiness.change.aspects["ready"]:
         return _unready_pod(causes, pod, links, at)
     if at > readiness.time and (waits := _awaiting_kubelet(causes, node, f"report on {name}", subject, at)):
-        return State(f"{name} still counts as ready, but nothing is heard of it", waits=waits)
+        return State(f"{name} still counts as ready, but nothing is heard of it", placed, waits)
     if causes.indexes.changes.last(subject, readiness.change.revision - 1, "ready"):
-        return State(f"{name} is ready again on {node}, and was not for a while", links)
+        return State(f"{name} is ready again on {node}, after it was not ready", links)
     return State(f"{name} runs on {node}", [*placed, *links])
 
 
@@ -145,7 +150,7 @@ def _node(causes: Causes, node: ObjectHistory, at: float) -> State:
     if tainting:
         return State(f"{name} has the taint {listed(list(tainting))}", causes.written(*tainting.values()))
     if any(write.change.aspects.get("ready") is False for write in changes.back_from(subject, revision, ("ready",))):
-        return State(f"{name} is Ready again, and was not for a while", causes.written(readiness))
+        return State(f"{name} is Ready again, after it was NotReady", causes.written(readiness))
     return State(f"{name} is Ready", causes.written(readiness))
 
 
@@ -191,8 +196,8 @@ def _workload(causes: Causes, workload: ObjectHistory, at: float) -> State:
     newest = max(active or pods, key=lambda pod: pod.writes[0].change.revision, default=None)
     if newest is None or newest.writes[0].change.revision < request.change.revision:
         return State(text, causes.written(request))
-    state = object_state(causes, newest.subject, at)
-    return replace(state, text=f"{text}, and its newest pod {state.text}")
+    links = causes.written(newest.writes[0], newest.last(at, "bound"))
+    return State(f"{text}, and got its newest pod", links)
 
 
 def service_state(causes: Causes, subject: str, at: float) -> State:
@@ -213,7 +218,7 @@ def service_state(causes: Causes, subject: str, at: float) -> State:
         return State(text, waits=links)
     if lost := _lost_endpoints(causes, subject, slices, at):
         return State(f"{text}, of which not all can answer", waits=lost)
-    return State(text, links)
+    return State(f"{text}, and that last changed", links)
 
 
 def _lost_endpoints(causes: Causes, service: str, slices: Sequence[ObjectHistory], at: float) -> list[Link]:

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
+from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.why.decision_index import STORE, DecisionIndex, Noted
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.processes import Downtime, Processes, component_of, kubelet_of
@@ -23,9 +24,11 @@ from cluster._world.journal import Record
 _UNEXPLAINED_SHARE = 0.3
 """A silence counts from the last message, and its cause begins up to one period of those messages later."""
 _SMALLEST_SHARE = 0.1
-"""A further obstacle, or a delay, that accounts for less of a silence has not caused it."""
-_LEADERS_MESSAGES = ("raft.append", "lease.renew")
+"""An obstacle, or a delay, that accounts for less of a silence has not caused it."""
+LEADERS_MESSAGES = ("raft.append", "lease.renew")
 """A leader that has ended does not send these again when it is back."""
+BRIEF = 0.3
+"""Something that is over within so many seconds is not the reason why anything stays as it is."""
 _INSTANT = 1e-5
 
 
@@ -60,14 +63,10 @@ class Hits:
 
     @property
     def span(self) -> Span:
-        """A cut is in the way from its beginning to its end. Other faults are known to be so only while they hit."""
-        in_force = Span(self.fault.since, math.inf if self.fault.until is None else self.fault.until)
-        if self.is_cut:
-            return in_force
-        noted = Span(self.spans[0].since, self.spans[-1].until)
+        """The time in which the fault was in their way. A stall and a delay outlast it."""
         if self.first.how == "stalled":
-            return noted
-        return Span(noted.since, min(noted.until, in_force.until) + self.longest)
+            return Span(self.spans[0].since, self.spans[-1].until)
+        return Span(self.fault.since, math.inf if self.fault.until is None else self.fault.until + self.longest)
 
 
 class Obstacle(NamedTuple):
@@ -81,7 +80,7 @@ class Obstacles:
         self._hits: dict[tuple[str, str], dict[tuple[str, str, str], Hits]] = {}
         for note in notes:
             hit = Hindrance(**note[5])
-            if fault := processes.fault_of_rule.get(hit.rule):
+            if fault := processes.fault_of_rule(hit.rule, note[0]):
                 on_link = self._hits.setdefault((hit.src, hit.dst), {})
                 hits = on_link.setdefault((fault.id, hit.how, hit.kind), Hits(fault, hit))
                 hits.spans.append(Span(note[0], note[0] + hit.covers))
@@ -105,7 +104,8 @@ class Obstacles:
 
     def of_client(self, host: str, span: Span) -> list[Obstacle]:
         """Returns what keeps the host from acting through the API, whether or not it could note that."""
-        return _fewest(span, [[*self._downtimes(host, span), *self._isolation(host)], self.waits(host, span)])
+        groups = [[*self._downtimes(host, span), *self._isolation(host)], list(self.waits(host, span))]
+        return _fewest(span, [[each for each in group if each.span.seconds > BRIEF] for group in groups])
 
     def of_request(self, client: str, span: Span) -> list[Obstacle]:
         """Returns why a request that a workload's client has made within the span was not served."""
@@ -150,9 +150,11 @@ class Obstacles:
 
     def _before_api(self, host: str, silence: Silence, span: Span) -> Iterator[Iterable[Obstacle]]:
         yield [*self._downtimes(host, span, silence.kind), *self._isolation(host, silence.kind)]
-        yield self.waits(host, span)
         apiservers = self._processes.of_component("apiserver")
-        yield [found for server in apiservers for found in self._lesser_hits(host, server, silence, span)]
+        met = [found for server in apiservers for found in self._lesser_hits(host, server, silence, span)]
+        yield [each for each in met if isinstance(each.cause, Hits) and self._is_inescapable(each.cause.fault, host)]
+        yield self.waits(host, span)
+        yield met
 
     def _of_apiservers(self, span: Span) -> list[Obstacle]:
         """If no apiserver could write, it does not matter which one a client has asked."""
@@ -166,14 +168,14 @@ class Obstacles:
 
     def _downtimes(self, host: str, span: Span, kind: str = "") -> Iterator[Obstacle]:
         for downtime in self._processes.downtimes(host, *span):
-            is_final = kind in _LEADERS_MESSAGES and not downtime.is_pause
+            is_final = kind in LEADERS_MESSAGES and not downtime.is_pause
             yield Obstacle(Span(downtime.since, math.inf if is_final else downtime.until), downtime)
 
     def _between(self, one: str, other: str) -> Iterator[Hits]:
         for link in dict.fromkeys([(one, other), (other, one)]):
             yield from self._hits.get(link, {}).values()
 
-    def _isolation(self, host: str, kind: str = "*") -> Iterator[Obstacle]:
+    def _isolation(self, host: str, kind: str = "lease.*") -> Iterator[Obstacle]:
         """Yields the cuts that have dropped the host's messages, and that leave it no other apiserver."""
         apiservers = self._processes.of_component("apiserver")
         cuts = [hits for server in apiservers for hits in self._between(host, server) if hits.is_cut]
@@ -182,8 +184,11 @@ class Obstacles:
         for hits in cuts:
             first.setdefault(hits.fault.id, hits)
         for hits in first.values():
-            if all(self._separates(hits.fault, host, server) for server in apiservers):
+            if self._is_inescapable(hits.fault, host):
                 yield Obstacle(hits.span, hits)
+
+    def _is_inescapable(self, fault: Fault, host: str) -> bool:
+        return all(self._separates(fault, host, server) for server in self._processes.of_component("apiserver"))
 
     def _separates(self, fault: Fault, one: str, other: str) -> bool:
         machines = self._processes.machines
@@ -192,6 +197,8 @@ class Obstacles:
             return not names or host in names or machines.get(host) in names
 
         for effect in fault.effects:
+            if effect.kind not in ON_LINKS:
+                continue
             for src, dst in ((one, other), (other, one)):
                 is_local = machines.get(src) == machines.get(dst)
                 if is_local and src not in effect.targets and dst not in effect.receivers:
@@ -230,8 +237,10 @@ def _fewest(span: Span, groups: Iterable[Iterable[Obstacle]]) -> list[Obstacle]:
         candidates = list(group)
         while candidates:
             best = max(candidates, key=gain)
-            if gain(best) <= (_SMALLEST_SHARE * span.seconds if chosen else 0.0):
+            if gain(best) <= _SMALLEST_SHARE * span.seconds:
                 break
+            if isinstance(best.cause, Hits):  # a long loss makes a brief pause within it needless
+                chosen = [each for each in chosen if each.span.within(best.span) != each.span]
             chosen.append(Obstacle(best.span.within(span), best.cause))
             around = (Span(-math.inf, best.span.since), Span(best.span.until, math.inf))
             gaps = [rest for gap in gaps for side in around if (rest := gap.within(side)).seconds]

@@ -43,12 +43,14 @@ def component_of(host: str) -> str:
 class Processes:
     def __init__(self, evidence: Evidence, notes: Iterable[Record]) -> None:
         self.machines = evidence.machines
-        self.fault_of_rule = {rule: fault for fault in evidence.faults for rule in fault.rules}
+        self._by_rule: dict[str, list[Fault]] = {}
         self._by_component: dict[str, list[str]] = {}
         for host in sorted(self.machines):
             self._by_component.setdefault(component_of(host), []).append(host)
         self._effects: dict[str, list[tuple[Fault, Effect]]] = {}
-        for fault in evidence.faults:
+        for fault in sorted(evidence.faults, key=attrgetter("since")):
+            for rule in fault.rules:
+                self._by_rule.setdefault(rule, []).append(fault)
             for effect in fault.effects:
                 for target in effect.targets:
                     self._effects.setdefault(target, []).append((fault, effect))
@@ -98,9 +100,15 @@ class Processes:
                     found[fault.id] = fault
         return sorted(found.values(), key=attrgetter("since"), reverse=True)
 
+    def fault_of_rule(self, rule: str, at: float) -> Fault | None:
+        """The ids of rules begin anew when a cluster is started again."""
+        faults = self._by_rule.get(rule, ())
+        place = bisect_right(faults, at, key=attrgetter("since"))
+        return faults[max(0, place - 1)] if faults else None
+
     def fault_behind(self, downtime: Downtime) -> Fault | None:
-        if downtime.rule in self.fault_of_rule:
-            return self.fault_of_rule[downtime.rule]
+        if fault := self.fault_of_rule(downtime.rule, downtime.since):
+            return fault
         host, at = downtime.host, downtime.since
         if downtime.is_pause:
             faults = self.faults_on(host, at, at, "stopped")

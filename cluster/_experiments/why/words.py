@@ -8,6 +8,7 @@ from cluster._experiments.history.effects import NOT_RUNNING, ON_LINKS, Effect, 
 from cluster._experiments.why.change_index import kind_of, name_of
 from cluster._experiments.why.evidence import Fault
 from cluster._world.decisions.values import Aspect, Change
+from cluster._world.faults import POD
 from cluster._world.hindrances import Hindrance
 
 _MAX_LISTED = 3
@@ -68,7 +69,7 @@ def title(subject: str) -> str:
     return name if kind in ("Pod", "Node", name) else f"{kind} {name}"
 
 
-def fault_clause(fault: Fault) -> str:
+def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
     """Returns what can follow "because", such as "worker-1 lost power"."""
     if cuts := [effect for effect in fault.effects if effect.kind == "cut"]:
         return _cut_clause(cuts)
@@ -78,6 +79,8 @@ def fault_clause(fault: Fault) -> str:
             names = _smallest_side(effects)
         else:
             names = [target for effect in effects for target in effect.targets]
+        if kind in ("powered off", "removed", "joined", "clock moved"):  # these also name the machine's hosts
+            names = [name for name in names if machines.get(name) not in names and not name.startswith(POD)] or names
         if names:
             return _about(names, words)
     return f"you injected the fault `{fault.text}`"
