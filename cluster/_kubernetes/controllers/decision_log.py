@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers.plan_executor import PlanFailed
 from cluster._kubernetes.controllers.reasons import subject_at
-from cluster._world.decisions.values import Awaited, Decision, record, subject_of
+from cluster._world.decisions.values import Awaited, Decision, Saw, Trigger, record, subject_of
 from cluster._world.host import Host
 from cluster.controllers.plan import Ask, Create, Object, Patch, Plan, Update, Write
 
@@ -68,7 +69,15 @@ class DecisionLog:
 
     def _record(self, decision: Decision, revision: int = 0) -> None:
         facts = {**decision.facts, "controller": self._controller}
-        record(self._host, decision._replace(facts=facts, revision=revision))
+        because = tuple(_up_to(revision, trigger) for trigger in decision.because)
+        record(self._host, decision._replace(facts=facts, because=because, revision=revision))
+
+
+def _up_to(revision: int, trigger: Trigger) -> Trigger:
+    """The cache learns of the manager's own deletions ahead of its watch, so only the write is surely after one."""
+    if isinstance(trigger, Saw) and trigger.aspects == ("removed",):
+        return trigger._replace(revision=max(trigger.revision, revision))
+    return trigger
 
 
 def _content(wait: Decision) -> tuple[object, ...]:
@@ -92,7 +101,7 @@ def _refusal(failed: PlanFailed) -> Decision | None:
     if owner is None or write.decision is None:
         return None
     # Each attempt has another random name, which would make it another wait.
-    message = error.message.replace(f' "{meta.name_of(write.obj)}"', "")
+    message = re.sub(rf'\S* ?"{re.escape(meta.name_of(write.obj))}"', "it", error.message)
     facts = {"kind": write.obj["kind"], "reason": error.reason, "message": message[:_MESSAGE_LENGTH]}
     subject = subject_at(owner["kind"], meta.namespace_of(write.obj), owner["name"])
     return Decision(subject, "create-refused", facts, write.decision.because, waits=True)

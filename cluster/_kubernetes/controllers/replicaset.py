@@ -11,6 +11,7 @@ from cluster._kubernetes.controllers.controller import Context, Controller, Fail
 from cluster._kubernetes.controllers.controller_ref import claim_objects
 from cluster._kubernetes.controllers.reasons import counted, decided, seen
 from cluster._kubernetes.controllers.view import View
+from cluster._world.decisions.values import Saw
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
 BURST = 500
@@ -60,10 +61,20 @@ def _scale(plan: PlanBuilder, view: View, rs: Object, active: list[Object], ctx:
             plan.add(decided(Create(pod), "replica-created", counted(rs), **facts))
             plan.add(Emit(rs, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}"))
     elif difference > 0:
+        because = _cause_of_surplus(rs, active)
         for pod in deletion_order(active, _related(view, rs))[: min(difference, BURST)]:
             delete = Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
-            plan.add(decided(delete, "replica-deleted", seen(rs, "created", "spec"), **facts))
+            plan.add(decided(delete, "replica-deleted", because, **facts))
             plan.add(Emit(rs, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}"))
+
+
+def _cause_of_surplus(rs: Object, active: list[Object]) -> Saw:
+    """A set that had no surplus under this spec has gained a pod, by an adoption or by a create that came late."""
+    status = rs.get("status") or {}
+    is_observed = status.get("observedGeneration") == meta.generation_of(rs)
+    if is_observed and (status.get("replicas") or 0) <= desired_replicas(rs):
+        return seen(max(active, key=meta.revision_of), "created", "labels")
+    return seen(rs, "created", "spec")
 
 
 def random_pod_name(owner: Object, ctx: Context) -> str:
