@@ -70,6 +70,8 @@ GROUND = (
     "cluster._world.hindrances",
     "cluster._world.journal",
     "cluster._world.journal_text",
+    "cluster._world.message_filter",
+    "cluster._world.raft_summary",
     "cluster._world.power",
     "cluster._world.reasons",
     "cluster._world.refusals",
@@ -239,6 +241,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._experiments.why": ("cluster._experiments.history", "cluster._base.units", *API, *GROUND),
     "cluster._experiments.report": (
+        "cluster._world.raft_summary",
         "cluster._experiments.why",
         "cluster._base.address_plan",
         "cluster._world.power",

@@ -2,7 +2,7 @@
 
 A record is an array [time, lamport, host, boot, event, data...]:
 
-    send     [t, lamport, host, boot, "send", kind, peer, id, corr, size]
+    send     [t, lamport, host, boot, "send", kind, peer, id, corr, size]  and Raft's numbers (raft_summary.py)
     deliver  [t, lamport, host, boot, "deliver", kind, peer, peer's boot, id]
     drop     [t, lamport, host, boot, "drop", kind, peer, id, rule]        `rule`: by which it was dropped, or why
     others   [t, lamport, host, boot, event, {...}]     boot, crash, exit, role, ... (`Host.note`)

@@ -9,6 +9,7 @@ from typing import Any
 from cluster._world.decisions.values import DECISION, decision_of
 from cluster._world.decisions.words import sentence
 from cluster._world.journal import DELIVER, DROP, SEND, Record
+from cluster._world.raft_summary import summary_of
 
 DEBUG, INFO, WARNING, ERROR = 10, 20, 30, 40
 """The levels of Python's logging."""
@@ -137,18 +138,21 @@ def timestamp(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds").removesuffix("+00:00") + "Z"
 
 
-def format_record(record: Record) -> str:
+def format_record(record: Record, clock: Callable[[float], str] = timestamp) -> str:
     """A whole record as one line: time, host and boot, Lamport time, event and its fields."""
     time, lamport, host, boot, event, *data = record
     if event == SEND:
-        kind, peer, id, corr, size = data
+        kind, peer, id, corr, size = data[:5]
         fields = f"{kind} to {peer} id={id}" + (f" answers={corr}" if corr else "") + f" bytes={size}"
+        fields += "".join(f" {name}={str(value).lower()}" for name, value in summary_of(record).items())
     elif event == DELIVER:
         kind, peer, peer_boot, id = data
         fields = f"{kind} from {peer}.{peer_boot} id={id}"
     elif event == DROP:
         kind, peer, id, why = data
         fields = f"{kind} peer={peer} id={id}: {why}"
+    elif event == DECISION:
+        fields = describe(event, data[0])
     else:
         fields = " ".join(f"{key}={value!r}" for key, value in (data[0] if data else {}).items())
-    return f"{timestamp(time)} {host}.{boot} {lamport} {event} {fields}".rstrip()
+    return f"{clock(time)} {host}.{boot} {lamport} {event} {fields}".rstrip()

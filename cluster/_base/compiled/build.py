@@ -26,7 +26,7 @@ from cluster._base.compiled import LIBRARY, MANIFEST, PLAIN, ROOT, SUFFIX, VARIA
 
 CORES = {
     "cluster/_kubernetes/api": "walkers",
-    "cluster/_world": "rpc rpc_batching ruleset stream wire",
+    "cluster/_world": "raft_summary rpc rpc_batching ruleset stream wire",
     "cluster/_world/sim": "disk host loop owner",
     "store": "codec duties member",
     "store/client": "client requests router",

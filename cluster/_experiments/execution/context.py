@@ -40,6 +40,7 @@ from cluster._kubernetes.topology import (
 )
 from cluster._world.host import Address, Host
 from cluster._world.interface import HostStatus, Spec, World
+from cluster._world.journal import Record
 from cluster._world.member_host import as_member
 from cluster._world.member_world import MemberWorld
 from cluster._world.rpc import Rpc
@@ -87,6 +88,8 @@ class RunEnvironment:
     """Makes the certificates of workers that join, if the run's own cluster serves HTTPS."""
     place: str = ""
     """The run's folder, if the cluster is the run's own and consists of processes."""
+    tap: Callable[[Record, bytes], None] | None = None
+    """Gets the record and the packed body of each simulated message."""
 
 
 SIM = RunEnvironment()

@@ -375,6 +375,7 @@ def _simulate(
 ) -> tuple[Run, Callable[[], tuple[Operation, ...]], Secrets]:
     with SimWorld(seed, tolerate_exits=True, schedule=environment.schedule) as world:
         runner = Runner(world, scenario, seed, environment, on_progress)
+        world.network.tap = environment.tap
         world.spill_more = runner.spill
         try:
             world.run(runner.run())

@@ -24,7 +24,8 @@ ARRIVAL_UNKNOWN = "not seen to arrive"
 class Message(NamedTuple):
     """`sent`, `arrived`: seconds; `arrived` is the time of the drop if it was dropped, and None if it is not known.
     `fate`: "" if it was delivered, else the id of the fault rule or the reason. `copy`: a repeated delivery. `boot` is
-    of the sender, `to_boot` of the receiver, 0 if it did not arrive. `sender_logged`: the `send` record exists."""
+    of the sender, `to_boot` of the receiver, 0 if it did not arrive. `sender_logged`: the `send` record exists.
+    `summary` has the numbers of one of Raft's messages."""
 
     sent: float
     arrived: float | None
@@ -41,6 +42,7 @@ class Message(NamedTuple):
     arrival_lamport: int
     copy: bool = False
     sender_logged: bool = True
+    summary: tuple[int, ...] = ()
 
 
 @dataclass(slots=True)
@@ -60,6 +62,7 @@ class _MessageTrace:
     arrivals: list[tuple[float, int, int]] = field(default_factory=list)
     """(time, Lamport time, receiver's boot)."""
     drops: list[tuple[float, str]] = field(default_factory=list)
+    summary: tuple[int, ...] = ()
 
 
 def match_messages(records: Iterable[Record]) -> list[Message]:
@@ -70,8 +73,10 @@ def match_messages(records: Iterable[Record]) -> list[Message]:
     for record in records:
         event = record[4]
         if event == SEND:
-            time, lamport, src, boot, _, kind, dst, id, corr, size = record
-            traces[src, boot, id] = _MessageTrace(time, lamport, src, dst, boot, id, corr, size, kind)
+            time, lamport, src, boot, _, kind, dst, id, corr, size = record[:10]
+            traces[src, boot, id] = _MessageTrace(
+                time, lamport, src, dst, boot, id, corr, size, kind, summary=record[10:]
+            )
         elif event == DELIVER:
             deliveries.append(record)
         elif event == DROP:
@@ -145,5 +150,5 @@ def _message(
 ) -> Message:
     return Message(
         trace.sent, arrived, trace.src, trace.dst, trace.boot, to_boot, trace.id, trace.corr, trace.size,
-        trace.kind, fate, trace.lamport, lamport, copy, trace.sender_logged,
+        trace.kind, fate, trace.lamport, lamport, copy, trace.sender_logged, trace.summary,
     )  # fmt: skip

@@ -194,6 +194,10 @@ class Layout:
     def containers(self) -> Path:
         return self.sockets / CONTAINER_SOCKET
 
+    def tap(self, number: int) -> Path:
+        """The socket of a reader of messages. With a number of 24 bits, its name is no longer than the others."""
+        return self.sockets / f"tap-{number:06x}.sock"
+
     def prepare(self) -> None:
         """Make the folders and the version file, and remove what a killed cluster left. Call it with the lock held.
         Only its owner may read the folder: it holds Secrets that pods mount, tokens, logs and audit logs."""
@@ -222,7 +226,7 @@ class Layout:
         for name in SOCKETS:
             (self.own_sockets / name).unlink(missing_ok=True)
         self.page.unlink(missing_ok=True)
-        for path in self.root.glob("run/commands-*.sock"):
+        for path in (*self.root.glob("run/commands-*.sock"), *self.own_sockets.glob("tap-*.sock")):
             path.unlink(missing_ok=True)
 
     def clear_all(self) -> None:

@@ -18,6 +18,7 @@ from cluster._world.faults import Link
 from cluster._world.hindrances import Hindrances
 from cluster._world.host import Address, Envelope, Host, Receiver, Refusal, ignore_mark, power_of
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, SEND, Digest, Record
+from cluster._world.raft_summary import SUMMARY_FIELDS, raft_summary
 from cluster._world.refusals import Refusals
 from cluster._world.ruleset import RuleSet
 from cluster._world.sim.disk import DiskState, SimDisk
@@ -146,6 +147,8 @@ class SimNetwork:
         """The number of records in `_recent` that are in the digest."""
         self.housekeeping: Callable[[], None] = lambda: None
         """It is called now and then, while no host has its turn."""
+        self.tap: Callable[[Record, bytes], None] | None = None
+        """It gets the record and the packed body of each message that is sent."""
         loop.carry = self._arrive
 
     def true_time(self) -> float:
@@ -311,7 +314,10 @@ class SimBus:
         boot.ids = id = boot.ids + 1
         boot.lamport = lamport = boot.lamport + 1
         now, name, number = self._loop.now, host.name, boot.number
-        network.record((now, lamport, name, number, _SEND, kind, dst, id, corr, len(data)))
+        sent: Record = (now, lamport, name, number, _SEND, kind, dst, id, corr, len(data))
+        network.record(sent + raft_summary(kind, body) if kind in SUMMARY_FIELDS else sent)
+        if network.tap is not None:
+            network.tap(sent, data)
         wire = host.links.get(dst) or network.wire(host, dst)
         if wire is None or len(data) > _MAX_FRAME:
             why = "no such host" if wire is None else "too large"

@@ -19,6 +19,7 @@ Operations, each {op, req, ...} -> ok:
     attend {key, error} -> {}, once the caller is to undo that fault
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
     leash {end} -> {}: when this connection ends, do "down", or "heal" its faults; "": nothing
+    tap {number, hosts, peers, kinds} -> time: from then on, and while this connection lasts, `Layout.tap` gets these
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
     guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
     attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> bool: it ends, its disks stay
@@ -40,6 +41,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._world.faults import to_data
+from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.retention import Retention
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
 from cluster._world.proc.supervisor.held_faults import HeldFaults
@@ -63,6 +65,7 @@ class Connection:
         self.service = service
         self.channel: ProcessChannel | None = None
         self.leash = ""
+        self.has_ended = False
         self.owner = Owner(self)
         self.run_owners: dict[str, Owner] = {}
         self.protocol = FrameProtocol(self._receive, self._ended)
@@ -92,10 +95,12 @@ class Connection:
         self.protocol.send({"req": message["req"], **answer})
 
     def _ended(self) -> None:
+        self.has_ended = True
         self.service.runs.discard(self)
         if self.leash != "down":
             # The requests that arrived last have not begun yet, and what they change has to be undone too.
             asyncio.get_running_loop().call_soon(self._leave_faults)
+        self.service.supervisor.taps.remove(self)
         self.service.supervisor.guests.remove(self.protocol)
         if self.channel is not None:
             self.service.spawn(self.service.supervisor.leave(self.channel.record.name))
@@ -135,6 +140,7 @@ class ControlServer:
             "evidence": self._evidence,
             "drift": lambda c, m: held.drift(c.sender(m), m),
             "leash": self._leash,
+            "tap": self._tap,
             "guest": self._guest,
             "clear": self._clear,
             "remove": lambda c, m: s.remove(m["name"]),
@@ -187,6 +193,13 @@ class ControlServer:
         connection.leash = message["end"]
         (self.runs.add if connection.leash else self.runs.discard)(connection)
         return {}
+
+    async def _tap(self, connection: Connection, message: Message) -> float:
+        s = self.supervisor
+        wanted = MessageFilter(*(list(map(str, message[field])) for field in MessageFilter._fields))
+        if not connection.has_ended:
+            s.taps.add(connection, s.layout.tap(message["number"]), wanted)
+        return s.time()
 
     async def _own(self, connection: Connection, message: Message) -> None:
         if run := message.get("run"):

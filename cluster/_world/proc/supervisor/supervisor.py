@@ -32,6 +32,7 @@ from cluster._world.proc.supervisor.fork_client import ForkClient
 from cluster._world.proc.supervisor.guests import Guests
 from cluster._world.proc.supervisor.os_process import is_stopped, parent_of
 from cluster._world.proc.supervisor.registry import HostRecord, ProcConfig, ProcessChannel, Registry, set_done
+from cluster._world.proc.supervisor.taps import Taps
 from cluster._world.proc.transport.network_state import VersionPage, WorldTime
 
 
@@ -70,6 +71,7 @@ class Supervisor:
         self.event_log = EventLog(self.time, boot, journal)
         self.broadcaster = Broadcaster(self.registry, VersionPage(self.layout.page), self.event_log)
         self.broadcaster.to_containers = lambda request: self.fork.call("container-faults", **request)
+        self.taps = Taps(self.broadcaster)
         self.faults = FaultRegistry(self.broadcaster, self.event_log, self.time, drifting=context.config.drifting)
         self._closed_ports = ClosedPorts(self.broadcaster)
         self._seed = context.config.seed or os.urandom(8).hex()
@@ -176,6 +178,7 @@ class Supervisor:
             "peers": {} if record.pack else self.registry.table(),
             "rules": [] if record.pack else self.faults.data(),
             "closed_ports": [] if record.pack else sorted(self._closed_ports.names - {record.name}),
+            "taps": self.taps.data(),
             "skew": self.faults.skew_of(record.machine),
             "log": str(self.layout.log(record.name)),
             "log_level": self.config.log_level,

@@ -29,6 +29,7 @@ from cluster._world.proc.transport.curve_keys import KeyPair
 from cluster._world.proc.transport.local_end import LocalEnd
 from cluster._world.proc.transport.network_state import NetworkState, PeerAddress
 from cluster._world.proc.transport.peer_socket import NOBLOCK, QUEUE, SHARED_QUEUE, Outlet, PeerSocket, SharedWay
+from cluster._world.raft_summary import SUMMARY_FIELDS, raft_summary
 from cluster._world.refusals import Refusals
 from cluster._world.wire import MAX_FRAME, WireError, decode, encode
 
@@ -133,9 +134,12 @@ class ZmqBus(LocalEnd):
         if self._closed:
             return id
         if journal.messages:
-            journal.add((network.time(), lamport, self._name, self._boot, SEND, kind, dst, id, corr, len(frame)))
+            sent = (network.time(), lamport, self._name, self._boot, SEND, kind, dst, id, corr, len(frame))
+            journal.add(sent + raft_summary(kind, body) if kind in SUMMARY_FIELDS else sent)
         if network.cell[0] != network.version:
             network.catch_up()
+        if network.taps:
+            network.copy_to_taps(self._name, dst, kind, frame)
         peer_socket = self.peer_sockets.get(dst)
         if peer_socket is None:
             peer_socket = self.open(dst)

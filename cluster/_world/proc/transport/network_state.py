@@ -7,6 +7,7 @@ The supervisor keeps it up to date by directives on the control socket, which no
     {op: ports, version, lamport, closed: [name, ...], cleared: [name, ...], ended: name or ""}
     {op: skew,  version, lamport, machine, skew: [offset, rate, since]}
     {op: drift, version, lamport, machine, rate}
+    {op: taps,  version, lamport, taps: {path of a socket: [hosts, peers, kinds]}}      all readers (tap.py)
     {op: poll,  version, lamport}                          only to be answered
     and each is answered by {op: ack, version, lamport, evidence: {rule: [[src, dst, hit, passed], ...]},
       unheard: {"peer: why": how often}}                   `unheard` only if there are refused peers
@@ -32,8 +33,10 @@ from typing import Any
 
 from cluster._world.container_rules import any_rule_from_data
 from cluster._world.faults import Link
+from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.drifting_loop import DriftingLoop
 from cluster._world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
+from cluster._world.proc.transport.tap import Tap
 from cluster._world.proc.transport.zap import AuthorizedKeys
 from cluster._world.ruleset import Count, RuleSet
 
@@ -111,6 +114,7 @@ class NetworkState:
         self.rejected_peers: Mapping[str, int] = {}
         """Refused connections (curve_auth.py)."""
         self.rules = RuleSet()
+        self.taps: dict[str, Tap] = {}
         self.skew = (0.0, 1.0, 0.0)
         self.drifting_loop: DriftingLoop | None = None
         """The event loop of this process, if its clock can drift."""
@@ -171,6 +175,7 @@ class NetworkState:
         self.lamport = settings["lamport"]
         self._apply({"op": "peers", "set": settings["peers"], "gone": []})
         self.closed_ports = set(settings.get("closed_ports", ()))  # an earlier release's supervisor sends none
+        self._set_taps(settings.get("taps", {}))
         self.skew = tuple(settings["skew"])
         self.version = self._arrived = settings["version"]
         self._rules(settings["rules"])
@@ -189,6 +194,7 @@ class NetworkState:
         for timer in (self._expiry, self._reporting):
             if timer is not None:
                 timer.cancel()
+        self._set_taps({})
         self._sock.close()
 
     # ── directives ───────────────────────────────────────────────────────────────────────────────────────────
@@ -272,10 +278,23 @@ class NetworkState:
                 self._peer_changed(name)
         elif op == "ports":
             self._ports_changed(message)
+        elif op == "taps":
+            self._set_taps(message["taps"])
         elif op == "skew" and message["machine"] == self.machine:
             self.skew = tuple(message["skew"])
         elif op == "drift" and message["machine"] == self.machine and self.drifting_loop is not None:
             self.drifting_loop.set_rate(message["rate"])
+
+    def _set_taps(self, wanted: Mapping[str, Any]) -> None:
+        for path in self.taps.keys() - wanted.keys():
+            self.taps.pop(path).close()
+        for path in wanted.keys() - self.taps.keys():
+            self.taps[path] = Tap(path, MessageFilter(*wanted[path]))
+
+    def copy_to_taps(self, src: str, dst: str, kind: str, frame: bytes) -> None:
+        for tap in self.taps.values():
+            if self._loop is not None and tap.wants(src, dst, kind):
+                tap.copy(frame, self._loop)
 
     def _peer_changed(self, name: str) -> None:
         for callback in self._on_peers:
