@@ -536,7 +536,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_entrances/gym": "health",
     "cluster/_course/labs/hosts": "lease seam",
     "cluster/_kubernetes/scheduler": "binding component volume_binding",
-    "cluster/_entrances/ui": "requests connection operations strikes watches",
+    "cluster/_entrances/ui": "requests connection link_messages operations strikes watches",
     "cluster/_world": "interface refusals rpc rpc_batching stream wire",
     "cluster/_world/sim": "disk loop task world",
     "nodes/_cloud": "component",

@@ -24,9 +24,10 @@ class MessageFilter(NamedTuple):
     def has_message(self, src: str, dst: str, kind: str) -> bool:
         if not _matches(kind, self.kinds):
             return False
-        if self.has_host(src) and _matches(dst, self.peers):
-            return True
-        return self.has_host(dst) and _matches(src, self.peers)
+        return self.has_pair(src, dst) or self.has_pair(dst, src)
+
+    def has_pair(self, host: str, peer: str) -> bool:
+        return self.has_host(host) and _matches(peer, self.peers)
 
     def has_record(self, record: Record) -> bool:
         """For a record of a chosen host. The kind of a note is its event, and a note has no peer."""

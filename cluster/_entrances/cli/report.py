@@ -9,8 +9,13 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
+from cluster._entrances.admin.messages.replay import ReplayedBodies
 from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.runs import COMPARISON, PAGE, load_run
+from cluster._world.message_filter import MessageFilter
+
+_BODIES_BEFORE = 10.0
+"""A page has room for only so many bodies. With --around, they begin so many seconds before that time."""
 
 
 @click.command("report")
@@ -23,15 +28,19 @@ from cluster._entrances.admin.runs import COMPARISON, PAGE, load_run
     help="File to write.  [default: a file in the (last) folder]",
 )
 @click.option("--around", default="", metavar="TIME", help="Draw the messages of a long run around this time: 420s.")
+@click.option("--bodies", is_flag=True, help="Replay a simulated run, so that a click on a message shows its body.")
 @click.option("--open", "show", is_flag=True, help="Open the page in a browser.")
-def report_command(folders: tuple[Path, ...], target: Path | None, around: str, show: bool) -> int:
+def report_command(
+    folders: tuple[Path, ...], target: Path | None, around: str, show: bool, bodies: bool = False
+) -> int:
     """Write an HTML page of the run that `run` has recorded in DIR, or a comparison with the run in DIR2.
 
     The page is a single file and needs no network. Exit status 2 if a part of a run is missing."""
     if len(folders) > 2:
         raise UsageError(f"{len(folders)} folders are too many", remedy="one for a report, two for a comparison")
-    if around and len(folders) == 2:
-        raise UsageError("a comparison draws no messages", place="--around", remedy="name one folder")
+    if (around or bodies) and len(folders) == 2:
+        option = "--around" if around else "--bodies"
+        raise UsageError("a comparison draws no messages", place=option, remedy="name one folder")
     time = parse_duration(around, place="--around") if around else None
     runs = [load_run(folder) for folder in folders]
     if len(runs) == 1:
@@ -39,7 +48,9 @@ def report_command(folders: tuple[Path, ...], target: Path | None, around: str, 
 
         if time is not None and time > (seconds := runs[0][0].meta.seconds):
             raise UsageError(f"the run has ended before {around}", place="--around", remedy=f"at most {int(seconds)}s")
-        text = render_report(*runs[0][:2], around=time)
+        since = 0.0 if time is None else time - _BODIES_BEFORE
+        body_of = ReplayedBodies(folders[0], runs[0][0], MessageFilter(), since).body_of if bodies else None
+        text = render_report(*runs[0][:2], around=time, body_of=body_of)
     else:
         from cluster._experiments.report.compare import compare
 

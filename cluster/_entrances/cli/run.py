@@ -11,14 +11,11 @@ import os
 import signal
 import sys
 from collections.abc import Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import click
 
-from cluster._base import compiled
-from cluster._base.config import labs_in
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.state_folder import RUNS
@@ -26,6 +23,7 @@ from cluster._base.units import parse_share
 from cluster._entrances.admin import runs
 from cluster._entrances.admin.bundles import bundle_lines
 from cluster._entrances.admin.option_names import renamed
+from cluster._entrances.admin.repetition import plain_for_labs, scenario_to_repeat
 from cluster._entrances.admin.replacements import add_labs, check_labs
 from cluster._entrances.admin.requirements import check_requirements, with_own_images
 from cluster._entrances.admin.run_folders import new_folder
@@ -199,7 +197,7 @@ def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, 
     labs, network = flags.get("labs", ()), flags.get("pod_network", "")
     words += tuple(pod_network_options(network))
     changed = with_pod_network(with_components(scenario, store, add_labs(replaced, labs)), network)
-    _plain_for_labs(changed)
+    plain_for_labs(changed)
     notes = check_labs(changed.shape.replace)
     if notes:
         cluster_spec(changed, RunEnvironment())  # UsageError before anything is written
@@ -217,12 +215,6 @@ def _addons_of(cluster: str) -> tuple[str, ...]:
         return runs.spec_to_run_on(cluster_folder(cluster)).addons
     except UsageError:  # it is reported after what is wrong with the file and the options
         return ()
-
-
-def _plain_for_labs(scenario: Scenario) -> None:
-    """Starts the command again on plain cores if it runs a solution, which the grader gives plain ones too."""
-    if labs_in(scenario.shape.replace):
-        compiled.require_plain()
 
 
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:
@@ -292,20 +284,7 @@ def replay_command(directory: str, output: str) -> int:
     Exit status: 0 they are the same, 1 they differ."""
     place = Path(directory)
     before, _ = run_directory.load(place)
-    if before.meta.world != "sim":
-        text = f"a run with real processes ({before.meta.world}) cannot be repeated exactly"
-        raise UsageError(text, place=str(place), remedy=before.meta.replay or "run it again")
-    if not before.meta.digest:
-        raise UsageError("this run did not come to its end, so there is nothing to compare with", place=str(place))
-    named = run_directory.scenario_path(place)
-    beside = Path(named).parent if named else place
-    scenario = files.parse(before.scenario, named or str(place / run_directory.SCENARIO), beside)
-    # The folder may be a stranger's, so none of the programs that its scenario names is run.
-    if any(each.generator for each in scenario.workloads):
-        remedy = "if you trust that program, run the scenario again with the same seed"
-        raise UsageError("this run's operations came from a generator", place=str(place), remedy=remedy)
-    scenario = replace(scenario, checks=tuple(each for each in scenario.checks if each.check != "own"))
-    _plain_for_labs(scenario)
+    scenario = scenario_to_repeat(place, before)
     again = simulate(scenario, before.meta.seed, environment=RunEnvironment(schedule=before.meta.schedule))
     same = again.meta.digest == before.meta.digest
     found = None if same else first_difference(before.records, again.records)

@@ -4,7 +4,7 @@ A `Picture` is what the page shows, as values by key. `live` feeds one from a ru
 run, and a `History` keeps its changes. `server` sends them to the scripts in assets/, and passes clicks to `strikes`.
 The `draft` keeps the clicks as a scenario: `clicks` and `placement` name their targets for another cluster, `watched`
 adds clients of the user's Services, and `offers` has the checks that can be added. `runs` starts and lists runs,
-and `survival` reads the answers of `survive` for it.
+and `survival` reads the answers of `survive` for it. `link_messages` captures what crosses a link.
 
 The scripts in assets/ need no build step. Preact 10.29.8 and htm 3.1.1 lie beside them, with their licences.
 `python -m bench._screenshot docs/start/live-page.png` takes the manual's picture, and needs Chromium.

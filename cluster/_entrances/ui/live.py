@@ -12,16 +12,18 @@ from typing import Any
 
 import yaml
 
-from cluster._base.cluster_names import HUB, in_world
+from cluster._base.cluster_names import HUB, cluster_of, in_world
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.component_logs import ComponentLog
+from cluster._entrances.admin.messages.capture import refuse_bodies_in_gym
 from cluster._entrances.admin.objects.pods import container_of, kubelet_of
 from cluster._entrances.admin.session import Session, folder
 from cluster._entrances.ui import clicks, objects, requests
 from cluster._entrances.ui.connection import POLICIES, Connection
 from cluster._entrances.ui.draft import Click, Draft
 from cluster._entrances.ui.history import History, encode
+from cluster._entrances.ui.link_messages import LinkMessages
 from cluster._entrances.ui.placement import Placement
 from cluster._entrances.ui.strikes import OWN
 from cluster._entrances.ui.world_picture import WorldPicture
@@ -30,6 +32,7 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Step
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import name_of
+from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
 
 RETRY = 1.0
@@ -50,6 +53,7 @@ class Live:
         self._connection: Connection | None = None
         self._task: asyncio.Task[None] | None = None
         self._closing = False
+        self._links: dict[MessageFilter, LinkMessages] = {}
         self._logs: dict[str, tuple[ComponentLog, deque[str]]] = {}
 
     def open(self) -> None:
@@ -83,6 +87,8 @@ class Live:
                 self._blind(str(error))
             finally:
                 self._connection = None
+                while self._links:
+                    self._links.popitem()[1].close()
             if self._closing:  # an error has taken the cancellation's place
                 return
             await asyncio.sleep(RETRY)
@@ -253,6 +259,27 @@ class Live:
             ) from None  # whether it is dead or frozen is the riddle
         command = clicks.kubectl_line(own, "logs", name, "-c", container, "-n", namespace)
         return {"text": data.decode(errors="replace"), "command": command}
+
+    def hosts_at(self, end: str, member: str, *, is_cluster: bool) -> tuple[str, ...]:
+        """Returns the hosts at one end of a link."""
+        machines = self.picture.world_machines()
+        if is_cluster:
+            hosts = [host for host in machines if cluster_of(host) == end]
+        else:
+            hosts = [host for host, machine in machines.items() if machine == in_world(member or HUB, end)]
+        if not hosts:
+            raise UsageError("no process runs there", place=end[:80])
+        return tuple(sorted(hosts))
+
+    def messages(self, wanted: MessageFilter) -> dict[str, Any]:
+        refuse_bodies_in_gym(self.layout)
+        self._links = {key: link for key, link in self._links.items() if not link.is_idle}
+        if wanted not in self._links:
+            self._links[wanted] = LinkMessages(self.layout, wanted)
+        words = ["logs", "--journal", "-f", "--component", ",".join(wanted.hosts), "--peer", ",".join(wanted.peers)]
+        if wanted.kinds:
+            words += ["--kind", ",".join(wanted.kinds)]
+        return {**self._links[wanted].latest(), "command": clicks.command_line(self.name, *words)}
 
     def summary(self) -> dict[str, Any]:
         values = self.picture.values

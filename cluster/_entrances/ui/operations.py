@@ -29,6 +29,7 @@ from cluster._entrances.ui.runs import Runs, catalogue, recording
 from cluster._entrances.ui.survival import fault_choices
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
+from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
 
 
@@ -51,6 +52,9 @@ class Body:
     member: str = ""
     """The member of a federation that it is about."""
     faults: tuple[str, ...] = ()
+    ends: tuple[str, ...] = ()
+    """Those of a link. They are machines, or else `clusters` of a federation."""
+    clusters: bool = False
 
 
 Operation = Callable[[Body], Awaitable[Any]]
@@ -73,6 +77,7 @@ class Operations:
             "find-runs": self._find_runs,
             "survive-faults": self._survive_faults,
             "gym-words": self._gym_words,
+            "messages": self._messages,
             "manifest": self._manifest,
             "log": lambda body: self.live(body.cluster).log(body.id, body.name, body.member),
         }
@@ -146,6 +151,14 @@ class Operations:
 
     async def _manifest(self, body: Body) -> dict[str, str]:
         return {"text": self.live(body.cluster).manifest(body.id, body.member)}
+
+    async def _messages(self, body: Body) -> dict[str, Any]:
+        """`text` has the patterns of kinds."""
+        if len(body.ends) != 2:
+            raise UsageError("a link has two ends", place="ends")
+        live = self.live(body.cluster)
+        hosts, peers = (live.hosts_at(end, body.member, is_cluster=body.clusters) for end in body.ends)
+        return live.messages(MessageFilter(hosts, peers, tuple(body.text.replace(",", " ").split())))
 
     async def _strike(self, body: Body) -> dict[str, str]:
         """An `entry`, or the `text` of the manifest `name`."""

@@ -66,14 +66,25 @@ SECTIONS = (
 """The id and the name of each section that a page may have, in their order. An empty one is left out."""
 
 
-def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, around: float | None = None) -> str:
+def render_report(
+    run: Run,
+    verdict: Verdict,
+    limits: Limits | None = None,
+    *,
+    around: float | None = None,
+    body_of: page_data.BodyOf | None = None,
+) -> str:
     """Returns the page. If a simulated run has more messages than the `limits` allow, it draws those `around` a time,
-    or else those closest to violations and faults."""
-    return "".join(report_in_pieces(run, verdict, limits, around))
+    or else those closest to violations and faults. With `body_of`, the details of a message have its body."""
+    return "".join(report_in_pieces(run, verdict, limits, around, body_of))
 
 
 def report_in_pieces(
-    run: Run, verdict: Verdict, limits: Limits | None = None, around: float | None = None
+    run: Run,
+    verdict: Verdict,
+    limits: Limits | None = None,
+    around: float | None = None,
+    body_of: page_data.BodyOf | None = None,
 ) -> Iterator[str]:
     """Returns the page in pieces, because a long run's page takes several times its size as one text."""
     verdict, limits = downgrade_incomplete(run, verdict), limits or Limits()
@@ -86,7 +97,7 @@ def report_in_pieces(
     shown = without_routine(run, excerpt.periods)
     timelines = hosts.host_timelines(shown, _peers={host for link in excerpt.traffic.links for host in link})
     plots = latency.series(run.operations, run.meta.seconds)
-    header, tables = page_data.build_page_data(shown, excerpt.drawn, timelines, bands, plots)
+    header, tables = page_data.build_page_data(shown, excerpt.drawn, timelines, bands, plots, body_of)
     del shown  # the parts of a long run's page are large, so each gives its memory to the next
     drawn = _counterexample_drawings(run, verdict, limits)
     header["opens"] = _opening_time(run, explanation, bands) if around is None else around

@@ -9,7 +9,7 @@ import json
 import math
 import re
 from array import array
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice, starmap
 from typing import Any
 
@@ -26,8 +26,15 @@ from cluster._experiments.report.messages import Message
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.meta import condition, deleting, key_of
 from cluster._kubernetes.api.views import pod_node, pod_phase, pod_ready
+from cluster._world.raft_summary import SUMMARY_FIELDS
 
 Tables = dict[str, dict[str, Sequence[int]]]
+BodyOf = Callable[[str, int], str]
+"""Returns the masked body of a message by its sender and id."""
+MAX_BODIES = 48 << 20
+"""Characters of all different bodies in a page, before it is compressed."""
+_NO_ROOM = "(body left out: the page is full; choose a later time with --around)"
+_SUMMARY_COLUMNS = tuple(f"raft{at}" for at in range(max(map(len, SUMMARY_FIELDS.values()))))
 MAX_TEXT_LENGTH = 120
 """Most characters of one value in a tooltip."""
 MESSAGE_ID_RANGE = 1 << 32
@@ -54,6 +61,35 @@ class StringTable:
     @property
     def list(self) -> list[str]:
         return [*self._numbers]
+
+
+class _BodyTable:
+    """The bodies of a page's messages, as long as there is room. Index 0 stands for no body."""
+
+    def __init__(self, body_of: BodyOf | None) -> None:
+        self.texts = StringTable("")
+        self._body_of = body_of
+        self._last = 0
+        self._size = 0
+
+    def index_of(self, message: Message) -> int:
+        if self._body_of is None or not message.size:
+            return 0
+        text = self._body_of(message.src, message.id) if self._size < MAX_BODIES else _NO_ROOM
+        index = self.texts.index_of(text)
+        if index > self._last:
+            self._last = index
+            self._size += len(text)
+        return index
+
+
+def _summary_cells(message: Message) -> list[int]:
+    """Each number is stored plus one, so that 0 stands for none. A student's Raft may have sent anything."""
+    cells = [0] * len(_SUMMARY_COLUMNS)
+    for at, value in enumerate(message.summary[: len(cells)]):
+        if isinstance(value, int) and 0 <= value < 1 << 48:
+            cells[at] = value + 1
+    return cells
 
 
 def micros(seconds: float) -> int:
@@ -129,11 +165,12 @@ def _end_of_waiting(operation: Operation) -> float:
 
 
 def messages_table(
-    messages: Iterable[Message], hosts: Sequence[HostTimeline], header: dict[str, Any]
+    messages: Iterable[Message], hosts: Sequence[HostTimeline], header: dict[str, Any], body_of: BodyOf | None = None
 ) -> dict[str, Sequence[int]]:
     """`took`: time until the arrival or the drop, -1 if it is not known. `fate`: 0 for delivered messages, else an
     index into `fates`. `flags`: 1 for a repeated delivery, 2 without a `send` record."""
     names, kinds, fates = StringTable(*(host.name for host in hosts)), StringTable(), StringTable("")
+    bodies = _BodyTable(body_of)
     rows = (
         (
             micros(m.sent),
@@ -150,13 +187,16 @@ def messages_table(
             m.lamport,
             m.arrival_lamport,
             m.copy | (not m.sender_logged) << 1,
+            bodies.index_of(m),
+            *_summary_cells(m),
         )  # fmt: skip
         for m in messages
     )
     columns = ("+sent", "took", "src", "dst", "boot", "toBoot", "+id", "+corr", "size", "kind", "fate", "+lamport",
-               "+arrival", "flags")  # fmt: skip
+               "+arrival", "flags", "body", *_SUMMARY_COLUMNS)  # fmt: skip
     table = _columns(columns, rows)
     header["kinds"], header["fates"] = kinds.list, fates.list
+    header["bodies"], header["raftFields"] = bodies.texts.list, SUMMARY_FIELDS
     header["hostNames"] = names.list
     return table
 
@@ -243,7 +283,12 @@ def summarize_object(event: ObjectEvent) -> Any:
 
 
 def build_page_data(
-    run: Run, messages: Iterable[Message], hosts: Sequence[HostTimeline], bands: Sequence[Band], plots: Series
+    run: Run,
+    messages: Iterable[Message],
+    hosts: Sequence[HostTimeline],
+    bands: Sequence[Band],
+    plots: Series,
+    body_of: BodyOf | None = None,
 ) -> tuple[dict[str, Any], Tables]:
     """(header, tables) for `column_codec.pack`."""
     meta = run.meta
@@ -251,6 +296,7 @@ def build_page_data(
         "seconds": meta.seconds,
         "began": meta.began,
         "engine": meta.engine,
+        "replayable": meta.world == "sim" and bool(meta.digest),
         "bands": [band.data() for band in bands],
         "phases": [[name, *span] for name, span in meta.phases.items()],
         "moments": [[m.time, m.text, m.place, m.outcome] for m in run.moments],
@@ -265,7 +311,7 @@ def build_page_data(
     }
     tables: Tables = {
         "operations": operations_table(run.operations, header),
-        "messages": messages_table(messages, hosts, header),
+        "messages": messages_table(messages, hosts, header, body_of),
     }
     times = (o.start if o.end == NEVER else o.end for o in run.operations)
     header["operations"]["stopped"] = micros(max([meta.phases.get("timeline", (0, meta.seconds))[1], *times]))

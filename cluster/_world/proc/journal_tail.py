@@ -34,6 +34,10 @@ class JournalTail:
                 self._files[path] = file, Reader()
         self._begun = True
 
+    def positions(self) -> dict[int, int]:
+        """Returns where the next read of each file begins, by its inode."""
+        return {os.fstat(file.fileno()).st_ino: file.tell() for file, _ in self._files.values()}
+
     def read(self) -> list[Record]:
         """What was written since the last call, in the order of each process."""
         records, self._pending = self._pending, []

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
 import click
@@ -13,8 +14,10 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.objects.kinds import api_kind, resolve
 from cluster._entrances.admin.objects.pods import container_of, kubelet_of
+from cluster._entrances.admin.option_names import cluster_option
 from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.cli.component_logs import print_component_log
+from cluster._entrances.cli.journal import print_journal, print_journal_of_run
 from cluster._entrances.cli.kubectl.objects import namespace_options
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.meta import Object, name_of
@@ -64,21 +67,39 @@ async def _kubelet(session: Session, pod: Object) -> str:
 @click.option("--prefix", is_flag=True, help="Begin each line with the name of its pod.")
 @click.option("--since", default="", metavar="DURATION", help="Only what was written in the last 5s, 2m or 3h.")
 @click.option("--component", default="", help="A process of the cluster instead of a pod: store-0, kubelet-1, ...")
-@click.option("--journal", is_flag=True, help="With --component: its journal, every message included.")
+@click.option("--journal", is_flag=True, help="Print the messages of --component, or of all hosts; -f decodes them.")
+@click.option(
+    "--kind", default="", metavar="PATTERNS", help="With --journal: only these kinds, as in 'raft.*,pod.bind'."
+)
+@click.option("--peer", default="", metavar="PATTERNS", help="With --journal: only messages to and from these hosts.")
+@click.option("--run", default="", metavar="DIR", help="With --journal: read this recorded run, and not a cluster.")
+@click.option("--bodies", is_flag=True, help="With --journal: print whole bodies. A simulated --run is replayed.")
 @namespace_options
-@command
-async def logs_command(pod: str | None, namespace: str, cluster: str, **flags: Any) -> int:
-    """Print the log of a container, or of a process of the cluster.
+@cluster_option()
+def logs_command(pod: str | None, namespace: str, cluster: str, **flags: Any) -> int:
+    """Print the log of a container or of a process of the cluster, or the messages between the processes.
 
     \b
     logs web-0 -f
     logs deployment/web --tail=10
     logs -l app=web --prefix
-    logs --component store-0 --since 1m"""
-    if bool(pod) + bool(flags["labels"]) + bool(flags["component"]) != 1 or flags["journal"] > bool(flags["component"]):
-        remedy = "logs POD, logs deployment/NAME, logs -l SELECTOR or logs --component NAME [--journal]"
+    logs --component store-0 --since 1m
+    logs --journal -f --component 'store-*' --kind 'raft.*vote*'"""
+    if bool(pod) + bool(flags["labels"]) + bool(flags["component"] or flags["journal"]) != 1:
+        remedy = "logs POD, logs deployment/NAME, logs -l SELECTOR, logs --component NAME or logs --journal"
         raise UsageError("name a pod, labels or a component", place="logs", remedy=remedy)
+    for name in ("kind", "peer", "run", "bodies"):
+        if flags[name] and not flags["journal"]:
+            raise UsageError("is for a journal", place=f"--{name}", remedy="add --journal")
     flags["since"] = parse_duration(flags["since"], place="--since") if flags["since"] else None
+    if flags["run"]:  # a replay has an event loop of its own
+        return print_journal_of_run(Path(flags["run"]), flags)
+    return asyncio.run(_logs_of_cluster(pod, namespace, cluster, flags))
+
+
+async def _logs_of_cluster(pod: str | None, namespace: str, cluster: str, flags: dict[str, Any]) -> int:
+    if flags["journal"]:
+        return await print_journal(cluster, flags)
     if flags["component"]:
         return await print_component_log(cluster, flags)
     async with Session(cluster) as session:

@@ -3,6 +3,7 @@
 import { Component } from "./preact.min.js";
 import { mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
 import { titleOf } from "./federation.js";
+import { Messages } from "./messages.js";
 import { Asked, Lasting, Strike, Text, clock, empty, html, name, showLog, sign } from "./parts.js";
 import { SurviveActions } from "./survive.js";
 import { Processes, link, machines } from "./topology.js";
@@ -33,7 +34,8 @@ function LinkActions({ a, b, clusters }) {
     <${Form} label="Make it slow" make=${(form) => lasting({ delay: { ...ends, by: `${form.get("by")}ms` } })}>
       <label><input name="by" type="number" min="1" max="60000" defaultValue="200" required /> ms of delay</label><//>
     <${Form} label="Make it lossy" make=${(form) => lasting({ loss: { ...ends, probability: `${form.get("share")}%` } })}>
-      <label><input name="share" type="number" min="1" max="100" defaultValue="30" required /> % of messages lost</label><//>`;
+      <label><input name="share" type="number" min="1" max="100" defaultValue="30" required /> % of messages lost</label><//>
+    <${Messages} a=${a} b=${b} clusters=${clusters} />`;
 }
 
 function ClusterActions({ cluster: id }) {

@@ -81,12 +81,31 @@ Object.assign(SpaceTime, {
   words(i) {
     const { m, head } = this;
     const lines = [`${head.kinds[m.kind[i]]}: ${head.hostNames[m.src[i]]} to ${head.hostNames[m.dst[i]]}`];
+    if (m.raft0[i]) lines.push(this.raftWords(i));
     const sent = m.flags[i] & 2 ? "the time of sending is not in the journal" : `sent at ${seconds(m.sent[i] / 1e6, 0.001)}`;
     const took = m.took[i] < 0 ? "" : m.fate[i] ? `, dropped after ${duration(m.took[i] / 1e6)}` : `, arrived after ${duration(m.took[i] / 1e6)}`;
     lines.push(sent + took + (m.flags[i] & 1 ? ", a duplicate" : ""));
     if (m.fate[i]) lines.push(`lost: ${this.fate(head.fates[m.fate[i]])}`);
     lines.push(`message ${m.id[i]} of the sender's boot ${m.boot[i]}, ${bytes(m.size[i])}, Lamport time ${m.lamport[i]}${m.arrival[i] ? ` to ${m.arrival[i]}` : ""}`);
     return lines;
+  },
+
+  // The term, the index and the answer of one of Raft's messages. The columns have each number plus one.
+  raftWords(i) {
+    const answers = { granted: ["refused", "granted"], rejected: ["accepted", "rejected"], done: ["wants more", "complete"] };
+    const names = { prev_index: "previous index", prev_term: "previous term", snap_term: "snapshot's term", commit: "commit index" };
+    return this.head.raftFields[this.head.kinds[this.m.kind[i]]].map((field, at) => {
+      const value = this.m[`raft${at}`][i] - 1;
+      if (field === "entries") return ["no entries", "1 entry"][value] || `${value} entries`;
+      return answers[field]?.[value] || `${names[field] || field.replace("_", " ")} ${value}`;
+    }).join(", ");
+  },
+
+  body(i) {
+    const { bodies, replayable } = this.head;
+    if (this.m.body[i]) return el("pre", { class: "body" }, bodies[this.m.body[i]]);
+    if (!replayable || bodies.length > 1) return "";
+    return el("div", { class: "note" }, "To see its whole body here, run ", el("code", {}, "capstan report DIR --bodies"), ".");
   },
 
   // Why a message was lost; a rule is shown with the fault that it belongs to.
@@ -107,6 +126,7 @@ Object.assign(SpaceTime, {
     box.replaceChildren(
       el("strong", {}, first),
       ...rest.map((line) => el("div", {}, line)),
+      this.body(i),
       ...(request >= 0 ? [link(request, "request:")] : []),
       ...answers.slice(0, 3).map((answer) => link(answer, "answer:")),
       el("button", { type: "button", onclick: () => this.unselect() }, "Close"),

@@ -19,7 +19,7 @@ Operations, each {op, req, ...} -> ok:
     attend {key, error} -> {}, once the caller is to undo that fault
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
     leash {end} -> {}: when this connection ends, do "down", or "heal" its faults; "": nothing
-    tap {number, hosts, peers, kinds} -> time: from then on, and while this connection lasts, `Layout.tap` gets these
+    tap {number, hosts, peers, kinds} -> {}: while this connection lasts, `Layout.tap` gets copies of these messages
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
     guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
     attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> bool: it ends, its disks stay
@@ -194,12 +194,11 @@ class ControlServer:
         (self.runs.add if connection.leash else self.runs.discard)(connection)
         return {}
 
-    async def _tap(self, connection: Connection, message: Message) -> float:
+    async def _tap(self, connection: Connection, message: Message) -> None:
         s = self.supervisor
         wanted = MessageFilter(*(list(map(str, message[field])) for field in MessageFilter._fields))
         if not connection.has_ended:
             s.taps.add(connection, s.layout.tap(message["number"]), wanted)
-        return s.time()
 
     async def _own(self, connection: Connection, message: Message) -> None:
         if run := message.get("run"):

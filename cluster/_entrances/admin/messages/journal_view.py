@@ -1,0 +1,71 @@
+"""The chosen records in the journals of a cluster's hosts: those written so far, and those that follow."""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import os
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from operator import itemgetter
+from pathlib import Path
+
+from cluster._entrances.admin.messages.capture import Capture
+from cluster._world.journal import Reader, Record
+from cluster._world.message_filter import MessageFilter
+from cluster._world.proc.journal import JournalFile, journal_files
+from cluster._world.proc.journal_tail import JournalTail
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.supervisor.os_process import many_files
+
+POLL = 0.2
+"""Seconds between two looks for new records."""
+_CHUNK = 1 << 14
+"""Bytes that are decoded at once, for each of possibly thousands of hosts."""
+_TIME = itemgetter(0)
+
+
+class JournalView:
+    def __init__(self, layout: Layout, wanted: MessageFilter) -> None:
+        many_files()
+        self._folder = layout.world.root / "journal"
+        self._wanted = wanted
+        self._tail = JournalTail()
+        self._first_files = self._follow()
+
+    def _follow(self) -> list[JournalFile]:
+        files = [file for file in journal_files(self._folder) if self._wanted.has_host(file.host)]
+        self._tail.follow(file.path for file in files if file.last)
+        return files
+
+    def earlier(self) -> Iterator[Record]:
+        """Yields the records from before this view was opened, by time. Call it before `later`."""
+        paths: dict[str, list[Path]] = defaultdict(list)
+        for file in self._first_files:
+            paths[file.host].append(file.path)
+        ends = self._tail.positions()
+        journals = [filter(self._wanted.has_record, _read(of_host, ends)) for of_host in paths.values()]
+        return heapq.merge(*journals, key=_TIME)
+
+    async def later(self, capture: Capture | None) -> list[Record]:
+        """Returns the next records by time, after a short wait in which large bodies reach the capture."""
+        self._follow()
+        records = sorted(filter(self._wanted.has_record, self._tail.read()), key=_TIME)
+        await asyncio.sleep(POLL)
+        if capture is not None:
+            capture.drain()
+        return records
+
+    def close(self) -> None:
+        self._tail.close()
+
+
+def _read(paths: list[Path], ends: Mapping[int, int]) -> Iterator[Record]:
+    for path in paths:
+        reader = Reader()
+        with suppress(FileNotFoundError), open(path, "rb") as file:
+            status = os.fstat(file.fileno())
+            end = ends.get(status.st_ino, status.st_size)
+            while data := file.read(min(_CHUNK, end - file.tell())):
+                yield from reader.feed(data)

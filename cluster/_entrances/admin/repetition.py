@@ -1,0 +1,39 @@
+"""Reads the scenario of a recorded simulated run, so that its seed can repeat it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from cluster._base import compiled
+from cluster._base.config import labs_in
+from cluster._base.errors import UsageError
+from cluster._experiments.execution import run_directory
+from cluster._experiments.history.run import Run
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+
+
+def scenario_to_repeat(place: Path, before: Run) -> Scenario:
+    """Raises UsageError if the run that is recorded in `place` cannot be repeated."""
+    if before.meta.world != "sim":
+        text = f"a run with real processes ({before.meta.world}) cannot be repeated exactly"
+        raise UsageError(text, place=str(place), remedy=before.meta.replay or "run it again")
+    if not before.meta.digest:
+        raise UsageError("this run did not come to its end, so there is nothing to compare with", place=str(place))
+    named = run_directory.scenario_path(place)
+    beside = Path(named).parent if named else place
+    scenario = files.parse(before.scenario, named or str(place / run_directory.SCENARIO), beside)
+    # The folder may be a stranger's, so none of the programs that its scenario names is run.
+    if any(each.generator for each in scenario.workloads):
+        remedy = "if you trust that program, run the scenario again with the same seed"
+        raise UsageError("this run's operations came from a generator", place=str(place), remedy=remedy)
+    scenario = replace(scenario, checks=tuple(each for each in scenario.checks if each.check != "own"))
+    plain_for_labs(scenario)
+    return scenario
+
+
+def plain_for_labs(scenario: Scenario) -> None:
+    """Starts the command again on plain cores if it runs a solution, which the grader gives plain ones too."""
+    if labs_in(scenario.shape.replace):
+        compiled.require_plain()

@@ -1,0 +1,129 @@
+"""`logs --journal`: the messages of chosen hosts and kinds, of a cluster or of a recorded run."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections import deque
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import AsyncExitStack, closing
+from fnmatch import filter as matching
+from operator import itemgetter
+from pathlib import Path
+from typing import Any
+
+from cluster._base.cluster_names import in_world
+from cluster._base.errors import UsageError
+from cluster._base.name_ranges import listed
+from cluster._entrances.admin.messages.capture import HIDDEN_IN_GYM, Capture, capturing
+from cluster._entrances.admin.messages.journal_view import JournalView
+from cluster._entrances.admin.messages.lines import Lines
+from cluster._entrances.admin.session import folder, hides_faults
+from cluster._world.journal import Record
+from cluster._world.message_filter import MessageFilter
+from cluster._world.proc.journal import journal_files
+from cluster._world.proc.layout import Layout
+
+Flags = Mapping[str, Any]
+"""The options of `logs`. `tail` is -1 for all records, and `since` has seconds or None."""
+
+
+async def print_journal(cluster: str, flags: Flags) -> int:
+    if flags["bodies"] and not flags["follow"]:
+        raise UsageError("a journal keeps no bodies", place="--bodies", remedy="add --follow, or --run DIR")
+    layout = Layout.of(folder(cluster))
+    journals = layout.world.root / "journal"
+    hosts = {file.host for file in journal_files(journals)}
+    wanted = _filter_of(flags, hosts, journals, layout.member)
+    is_one_host = len(wanted.hosts) == 1 and wanted.hosts[0] in hosts
+    _guard_gym(layout, is_one_host)
+    async with AsyncExitStack() as stack:
+        capture = await _begin_capture(stack, layout, wanted) if flags["follow"] else None
+        view = stack.enter_context(closing(JournalView(layout, wanted)))
+        if _shows_past(flags):
+            _print_past(view.earlier(), Lines(wanted), flags, time.time(), journals)
+        is_up = flags["follow"]
+        while is_up:
+            sys.stdout.flush()
+            is_up = layout.control.exists()  # what was written by the cluster's end is still printed
+            records = await view.later(capture)
+            _guard_gym(layout, is_one_host)
+            if capture is not None and hides_faults(layout.root):
+                capture = None
+                print(f"note: {HIDDEN_IN_GYM}", file=sys.stderr)
+            lines = Lines(wanted, capture.body_of if capture else None, flags["bodies"])
+            for record in records:
+                print(lines.of(record))
+    return 0
+
+
+def print_journal_of_run(place: Path, flags: Flags) -> int:
+    # These imports are slow, and a running cluster does without them.
+    from cluster._entrances.admin.messages.replay import ReplayedBodies
+    from cluster._experiments.execution import run_directory
+
+    if flags["follow"]:
+        raise UsageError("a recorded run does not go on", place="--follow", remedy="--bodies shows what it has sent")
+    run, _ = run_directory.load(place)
+    wanted = _filter_of(flags, {record[2] for record in run.records}, place)
+    since = 0.0 if flags["since"] is None else run.meta.seconds - flags["since"]
+    body_of = ReplayedBodies(place, run, wanted, since).body_of if flags["bodies"] else None
+    records: Iterable[Record] = (r for r in run.records if wanted.has_host(r[2]) and wanted.has_record(r))
+    if run.meta.world != "sim":
+        records = sorted(records, key=itemgetter(0))
+    _print_past(records, Lines(wanted, body_of, True, "{:.6f}".format), flags, run.meta.seconds, place)
+    return 0
+
+
+def _filter_of(flags: Flags, known: Collection[str], place: Path, member: str = "") -> MessageFilter:
+    """Raises UsageError for a name or a pattern that matches none of the `known` hosts."""
+    hosts, peers = _patterns(flags["component"]) or ["*"], _patterns(flags["peer"])
+    if member:
+        hosts = [in_world(member, host) for host in hosts]
+        peers = [in_world(member, peer) for peer in peers]
+    for pattern in (*hosts, *peers):
+        if not matching(known, pattern):
+            remedy = f"one of: {listed(sorted(known))}" if known else "start the cluster with `up`"
+            raise UsageError(f"there is no journal of {pattern!r}", place=str(place), remedy=remedy, status=1)
+    return MessageFilter(hosts, peers, _patterns(flags["kind"]))
+
+
+def _patterns(text: str) -> list[str]:
+    return text.replace(",", " ").split()
+
+
+def _guard_gym(layout: Layout, is_one_host: bool) -> None:
+    """The gym's hints send a student to one host's journal. All journals together would list the hidden fault."""
+    if not is_one_host and hides_faults(layout.root):
+        text = "during a round of the gym, journals are read one at a time"
+        raise UsageError(text, remedy="name one host with --component", status=1)
+
+
+async def _begin_capture(stack: AsyncExitStack, layout: Layout, wanted: MessageFilter) -> Capture | None:
+    try:
+        return await stack.enter_async_context(capturing(layout, wanted))
+    except UsageError as error:
+        print(f"note: no bodies are captured: {error}", file=sys.stderr)
+        return None
+
+
+def _shows_past(flags: Flags) -> bool:
+    """`--follow` begins now, as tcpdump does, unless it is for all of a component's journal or is told otherwise."""
+    if not flags["follow"] or flags["since"] is not None:
+        return True
+    if flags["tail"] >= 0:
+        return bool(flags["tail"])
+    return bool(flags["component"]) and not flags["kind"] and not flags["peer"]
+
+
+def _print_past(records: Iterable[Record], lines: Lines, flags: Flags, now: float, place: Path) -> None:
+    if flags["since"] is not None:
+        records = (record for record in records if record[0] >= now - flags["since"])
+    if flags["tail"] >= 0:
+        records = deque(records, maxlen=flags["tail"])
+    is_empty = True
+    for record in records:
+        print(lines.of(record))
+        is_empty = False
+    if is_empty:
+        print(f"no lines in {place}", file=sys.stderr)
