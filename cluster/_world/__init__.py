@@ -16,6 +16,5 @@ runs the same tests on both. `wire` packs messages, and `rpc`, `rpc_batching` an
 the bus. `refusals` ends those at once whose server's process has ended on a running machine. `retransmission` gives
 the store's members the stalls of TCP. `decisions` is the form in which a component records why it has acted,
 `hindrances` records what the rules of faults have hit, and `reasons` lists all events that explain something.
-the store's members the stalls of TCP. `decisions` is the form in which a component records why it has acted.
 `raft_summary` is what a journal keeps of Raft's messages, and `message_filter` chooses messages for a reader.
 """

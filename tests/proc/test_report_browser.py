@@ -245,6 +245,17 @@ def test_a_click_on_a_lost_message_shows_its_fault(browser: Browser, pages: Path
     assert browser.ask("capstan.SpaceTime.chosen") >= 0
 
 
+def test_the_details_of_a_vote_have_its_term_its_answer_and_its_body(browser: Browser, tmp_path: Path) -> None:
+    vote = (1.0, 1, "store-0", 1, "send", "raft.vote-reply", "store-1", 1, 0, 4, 7, False)
+    run = replace(store_run(), records=(vote,), strikes=())
+    (tmp_path / "page.html").write_text(render_report(run, verdict(), body_of=lambda src, id: "<b>text</b>"))
+    browser.open(tmp_path / "page.html", READY)
+    browser.ask("capstan.SpaceTime.choose(0)")
+    text = browser.ask("document.querySelector('#spacetime-chosen').textContent")
+    assert "term 7, refused" in text
+    assert "<b>text</b>" in text
+
+
 def test_a_click_on_a_pods_revision_shows_the_messages_that_made_it(browser: Browser, pages: Path) -> None:
     browser.open(pages / "cluster.html", READY)
     *_, write = (r[5] for r in cluster_run().records if r[4] == "write" and r[5]["verb"] == "bind")  # a lone one

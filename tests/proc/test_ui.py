@@ -19,6 +19,7 @@ from cluster._entrances.gym.round import Round
 from cluster._entrances.ui.guards import TOKEN_HEADER
 from cluster._entrances.ui.operations import Operations
 from cluster._experiments.scenario import files
+from cluster._world.proc.layout import Layout
 from tests.cluster.entrances.ui.test_survival import write_answer
 from tests.proc.browser import Browser
 from tests.proc.harness import PATIENCE, Shell, running, until
@@ -196,6 +197,18 @@ def test_a_link_is_cut_by_mouse_and_by_keyboard(tab, ui):
         tab.key("Enter")
     tab.sees("#headline", "master-0 is cut off")
     assert ui.broken() == [("master-0", "master-1"), ("master-0", "master-2")]
+
+
+def test_a_link_shows_its_messages_while_it_is_open(tab, ui):
+    sockets = Layout.of(ui.shell.home).sockets
+    ui.do("strike", entry={"moveLeader": "store-0"})
+    tab.press("#view-tables")
+    tab.press('[aria-label="More for master-0 and master-1"]')
+    tab.sees("#messages", '"prev_index": ')
+    assert list(sockets.glob("tap-*"))
+    assert "store-2" not in tab.ask("document.querySelector('#messages').textContent")
+    tab.press("dialog .row.tight button")
+    until(lambda: not list(sockets.glob("tap-*")))
 
 
 def test_a_one_way_cut_has_an_arrow_and_an_idle_link_no_number(tab, ui):
@@ -462,6 +475,7 @@ def test_the_gym_keeps_its_secret_and_its_faults(browser, ui):
         assert (state["links"], [key for key in state if key.startswith("fault/")]) == ({}, [])
         assert "strike" not in [e["type"] for key, e in state.items() if key.startswith("event/") and e["time"] > began]
         assert "error" in ui.ask("log", id="supervisor")
+        assert "gym" in ui.ask("messages", ends=["worker-0", "master-2"])["error"]
         ui.wait_left()
         assert ui.broken() == [("worker-0", "master-2"), "proxy-0"]
     finally:

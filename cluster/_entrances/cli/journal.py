@@ -51,6 +51,8 @@ async def print_journal(cluster: str, flags: Flags) -> int:
             if capture is not None and hides_faults(layout.root):
                 capture = None
                 print(f"note: {HIDDEN_IN_GYM}", file=sys.stderr)
+            for host in view.skipped:
+                print(f"note: records of {host} are left out, because they came too fast", file=sys.stderr)
             lines = Lines(wanted, capture.body_of if capture else None, flags["bodies"])
             for record in records:
                 print(lines.of(record))
@@ -108,7 +110,7 @@ async def _begin_capture(stack: AsyncExitStack, layout: Layout, wanted: MessageF
 
 
 def _shows_past(flags: Flags) -> bool:
-    """`--follow` begins now, as tcpdump does, unless it is for all of a component's journal or is told otherwise."""
+    """`--follow` begins now, as tcpdump does, except with --since or --tail, or for a component's whole journal."""
     if not flags["follow"] or flags["since"] is not None:
         return True
     if flags["tail"] >= 0:

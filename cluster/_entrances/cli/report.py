@@ -12,6 +12,8 @@ from cluster._base.units import parse_duration
 from cluster._entrances.admin.messages.replay import ReplayedBodies
 from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.runs import COMPARISON, PAGE, load_run
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.history.run import Run
 from cluster._world.message_filter import MessageFilter
 
 _BODIES_BEFORE = 10.0
@@ -41,16 +43,9 @@ def report_command(
     if (around or bodies) and len(folders) == 2:
         option = "--around" if around else "--bodies"
         raise UsageError("a comparison draws no messages", place=option, remedy="name one folder")
-    time = parse_duration(around, place="--around") if around else None
     runs = [load_run(folder) for folder in folders]
     if len(runs) == 1:
-        from cluster._experiments.report.page import render_report
-
-        if time is not None and time > (seconds := runs[0][0].meta.seconds):
-            raise UsageError(f"the run has ended before {around}", place="--around", remedy=f"at most {int(seconds)}s")
-        since = 0.0 if time is None else time - _BODIES_BEFORE
-        body_of = ReplayedBodies(folders[0], runs[0][0], MessageFilter(), since).body_of if bodies else None
-        text = render_report(*runs[0][:2], around=time, body_of=body_of)
+        text = _page(folders[0], *runs[0][:2], around, bodies=bodies)
     else:
         from cluster._experiments.report.compare import compare
 
@@ -64,6 +59,17 @@ def report_command(
     for line in missing:
         click.echo(f"incomplete: {line}", err=True)
     return 2 if missing else 0
+
+
+def _page(folder: Path, run: Run, verdict: Verdict, around: str, *, bodies: bool) -> str:
+    from cluster._experiments.report.page import render_report
+
+    time = parse_duration(around, place="--around") if around else None
+    if time is not None and time > (seconds := run.meta.seconds):
+        raise UsageError(f"the run has ended before {around}", place="--around", remedy=f"at most {int(seconds)}s")
+    since = 0.0 if time is None else time - _BODIES_BEFORE
+    body_of = ReplayedBodies(folder, run, MessageFilter(), since).body_of if bodies else None
+    return render_report(run, verdict, around=time, body_of=body_of)
 
 
 def _write(target: Path, text: str) -> None:

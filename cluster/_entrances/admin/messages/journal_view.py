@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import heapq
 import os
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from operator import itemgetter
@@ -32,7 +32,9 @@ class JournalView:
         self._folder = layout.world.root / "journal"
         self._wanted = wanted
         self._tail = JournalTail()
-        self._first_files = self._follow()
+        self._files = self._follow()
+        self.skipped: list[str] = []
+        """The hosts that had filled a whole file between the last two looks, which is therefore left out."""
 
     def _follow(self) -> list[JournalFile]:
         files = [file for file in journal_files(self._folder) if self._wanted.has_host(file.host)]
@@ -42,7 +44,7 @@ class JournalView:
     def earlier(self) -> Iterator[Record]:
         """Yields the records from before this view was opened, by time. Call it before `later`."""
         paths: dict[str, list[Path]] = defaultdict(list)
-        for file in self._first_files:
+        for file in self._files:
             paths[file.host].append(file.path)
         ends = self._tail.positions()
         journals = [filter(self._wanted.has_record, _read(of_host, ends)) for of_host in paths.values()]
@@ -50,7 +52,9 @@ class JournalView:
 
     async def later(self, capture: Capture | None) -> list[Record]:
         """Returns the next records by time, after a short wait in which large bodies reach the capture."""
-        self._follow()
+        before, self._files = self._files, self._follow()
+        filled = Counter(file.host for file in set(self._files).difference(before) if not file.last)
+        self.skipped = [host for host, count in filled.items() if count > 1]
         records = sorted(filter(self._wanted.has_record, self._tail.read()), key=_TIME)
         await asyncio.sleep(POLL)
         if capture is not None:

@@ -1,4 +1,4 @@
-"""Tells all processes who reads their messages (`transport/tap.py`). A tap ends with its reader's connection."""
+"""Announces the readers of messages to all processes (`transport/tap.py`). A tap ends with its reader's connection."""
 
 from __future__ import annotations
 

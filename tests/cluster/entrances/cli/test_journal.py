@@ -10,6 +10,14 @@ from cluster._experiments.report import column_codec, page_data
 from cluster._world.journal import frame
 from cluster._world.proc.layout import Layout
 
+SCENARIO = """
+capstan: 1
+name: short
+cluster: {only: store, masters: 3}
+workload: {type: register, clients: 2, rate: 10}
+timeline: [wait: 1s]
+checks: [one-leader-per-term]
+"""
 RECORDS = [
     (1.0, 1, "store-1", 1, "send", "raft.prevote", "store-0", 1, 0, 4, 3, 17, 2),
     (2.0, 2, "store-0", 1, "send", "raft.prevote-reply", "store-1", 1, 0, 4, 2, False),

@@ -12,8 +12,11 @@ import pytest
 from cluster._base.errors import StatusError
 from cluster._entrances.admin.messages.body_text import body_text
 from cluster._entrances.admin.messages.decoding import FIELDS
+from cluster._kubernetes.topology import members
 from cluster._world.raft_summary import SUMMARY_FIELDS, raft_summary
+from cluster._world.rpc import Rpc
 from cluster._world.wire import pack
+from store.client.client import StoreClient
 from store.codec import message_body
 from store.raft.messages import MESSAGES, Configuration, Entry
 from tests.scenarios.clusters import run_steady
@@ -88,6 +91,9 @@ def test_no_message_of_a_cluster_shows_a_canary():
         behind = "store-1" if await c.store_leader() == "store-2" else "store-2"
         await c.world.crash(behind)
         await use_secrets(c)
+        store = StoreClient(Rpc(await c.world.join("batcher", "client")), members(c.spec))
+        await store.put(b"first", b"")  # once it knows the leader, the writes of a turn are one message
+        await asyncio.gather(*(store.put(key, pack(secret("copy"))) for key in (b"a", b"b")))
         await c.world.restart(behind)
         await asyncio.sleep(3)
 
