@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._entrances.admin.component_logs import ComponentLog
+from cluster._entrances.admin.messages.gym_rules import refuse_supervisor_in_gym
 from cluster._entrances.admin.session import folder
 from cluster._world.proc.layout import Layout
 
@@ -20,6 +21,7 @@ POLL = 0.2
 async def print_component_log(cluster: str, flags: Mapping[str, Any]) -> int:
     """`flags` are those of `logs`: component, journal, follow, tail (-1: all lines), since (seconds back, or None)."""
     layout = Layout.of(folder(cluster))
+    refuse_supervisor_in_gym(layout, flags["component"])
     log = ComponentLog(layout, flags["component"], journal=flags["journal"])
     begin = 0.0 if flags["since"] is None else time.time() - flags["since"]
     tail = None if flags["tail"] < 0 else flags["tail"]
@@ -33,6 +35,7 @@ async def print_component_log(cluster: str, flags: Mapping[str, Any]) -> int:
         sys.stdout.flush()
         follow = layout.control.exists()  # until the cluster is down, and what was written by then
         await asyncio.sleep(POLL)
+        refuse_supervisor_in_gym(layout, flags["component"])
         for _, text in log.new_lines():
             print(text)
     return 0

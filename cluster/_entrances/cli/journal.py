@@ -15,7 +15,8 @@ from typing import Any
 from cluster._base.cluster_names import in_world
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
-from cluster._entrances.admin.messages.capture import HIDDEN_IN_GYM, Capture, capturing
+from cluster._entrances.admin.messages.capture import Capture, capturing
+from cluster._entrances.admin.messages.gym_rules import refuse_supervisor_in_gym, symptoms
 from cluster._entrances.admin.messages.journal_view import JournalView
 from cluster._entrances.admin.messages.lines import Lines
 from cluster._entrances.admin.session import folder, hides_faults
@@ -36,21 +37,20 @@ async def print_journal(cluster: str, flags: Flags) -> int:
     hosts = {file.host for file in journal_files(journals)}
     wanted = _filter_of(flags, hosts, journals, layout.member)
     is_one_host = len(wanted.hosts) == 1 and wanted.hosts[0] in hosts
-    _guard_gym(layout, is_one_host)
+    only_host = wanted.hosts[0] if is_one_host else ""
     async with AsyncExitStack() as stack:
         capture = await _begin_capture(stack, layout, wanted) if flags["follow"] else None
         view = stack.enter_context(closing(JournalView(layout, wanted)))
         if _shows_past(flags):
-            _print_past(view.earlier(), Lines(wanted), flags, time.time(), journals)
+            _print_past(_allowed(view.earlier(), layout, only_host), Lines(wanted), flags, time.time(), journals)
         is_up = flags["follow"]
         while is_up:
             sys.stdout.flush()
             is_up = layout.control.exists()  # what was written by the cluster's end is still printed
-            records = await view.later(capture)
-            _guard_gym(layout, is_one_host)
+            records = _allowed(await view.later(capture), layout, only_host)
             if capture is not None and hides_faults(layout.root):
                 capture = None
-                print(f"note: {HIDDEN_IN_GYM}", file=sys.stderr)
+                print("note: a round of the gym has begun, so no more bodies are shown", file=sys.stderr)
             for host in view.skipped:
                 print(f"note: records of {host} are left out, because they came too fast", file=sys.stderr)
             lines = Lines(wanted, capture.body_of if capture else None, flags["bodies"])
@@ -94,11 +94,15 @@ def _patterns(text: str) -> list[str]:
     return text.replace(",", " ").split()
 
 
-def _guard_gym(layout: Layout, is_one_host: bool) -> None:
-    """The gym's hints send a student to one host's journal. All journals together would list the hidden fault."""
-    if not is_one_host and hides_faults(layout.root):
+def _allowed(records: Iterable[Record], layout: Layout, only_host: str) -> Iterable[Record]:
+    """The gym's hints send a student to one host's journal. All journals together would point at the hidden fault."""
+    if not hides_faults(layout.root):
+        return records
+    if not only_host:
         text = "during a round of the gym, journals are read one at a time"
         raise UsageError(text, remedy="name one host with --component", status=1)
+    refuse_supervisor_in_gym(layout, only_host)
+    return symptoms(records)
 
 
 async def _begin_capture(stack: AsyncExitStack, layout: Layout, wanted: MessageFilter) -> Capture | None:

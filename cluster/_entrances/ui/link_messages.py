@@ -8,7 +8,8 @@ from contextlib import closing
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.messages.capture import capturing, refuse_bodies_in_gym
+from cluster._entrances.admin.messages.capture import capturing
+from cluster._entrances.admin.messages.gym_rules import refuse_bodies_in_gym
 from cluster._entrances.admin.messages.journal_view import JournalView
 from cluster._entrances.admin.messages.lines import BodyOf, shortened
 from cluster._world.journal import DROP, SEND, Record

@@ -16,7 +16,7 @@ from cluster._base.cluster_names import HUB, cluster_of, in_world
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.component_logs import ComponentLog
-from cluster._entrances.admin.messages.capture import refuse_bodies_in_gym
+from cluster._entrances.admin.messages.gym_rules import refuse_bodies_in_gym
 from cluster._entrances.admin.objects.pods import container_of, kubelet_of
 from cluster._entrances.admin.session import Session, folder
 from cluster._entrances.ui import clicks, objects, requests

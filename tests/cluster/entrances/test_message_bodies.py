@@ -91,6 +91,7 @@ def test_no_message_of_a_cluster_shows_a_canary():
         behind = "store-1" if await c.store_leader() == "store-2" else "store-2"
         await c.world.crash(behind)
         await use_secrets(c)
+        # The apiservers encrypt Secrets. These copies are stored as they would be without that.
         store = StoreClient(Rpc(await c.world.join("batcher", "client")), members(c.spec))
         await store.put(b"first", b"")  # once it knows the leader, the writes of a turn are one message
         await asyncio.gather(*(store.put(key, pack(secret("copy"))) for key in (b"a", b"b")))
@@ -104,7 +105,7 @@ def test_no_message_of_a_cluster_shows_a_canary():
         *("secret.create", "secret.patch", "secret.list.reply", "secret.watch.item", "pod.watch.item"),
     }
     assert any(kind.endswith(".many") for kind in carriers)
-    assert '"key": "/registry/secrets/default/s0"' in carriers["raft.append"]
+    assert '"key": "/registry/pods/default/app"' in carriers["raft.append"]
     assert '"data": {"name": "***", "type": "***"}' in carriers["raft.append"]
     assert "postgres://app:***@db/" in carriers["pod.watch.item"]
 

@@ -3,4 +3,5 @@
 A journal has no bodies. `capture` gets them from running processes, and `replay` by repeating a simulated run. Both
 keep them in memory, and give them out only through `body_text`, which applies `decoding` and then `masking`.
 `journal_view` reads the journals of chosen hosts, and `lines` puts each body beside its record.
+`gym_rules` keeps the cause of an incident out of all these.
 """

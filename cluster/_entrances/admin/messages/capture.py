@@ -9,10 +9,9 @@ from collections import OrderedDict
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing, suppress
 
-from cluster._base.errors import UsageError
 from cluster._base.framing import FrameBuffer
 from cluster._entrances.admin.messages.body_text import body_text
-from cluster._entrances.admin.session import hides_faults
+from cluster._entrances.admin.messages.gym_rules import refuse_bodies_in_gym
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import ControlClient
@@ -20,7 +19,6 @@ from cluster._world.wire import WireError, decode, pack
 
 MAX_BYTES, MAX_BODIES = 32 << 20, 50_000
 NOT_CAPTURED = "(body left out: it was sent before the capture, or was more than the capture could take)"
-HIDDEN_IN_GYM = "the bodies of messages are hidden during a round of the gym"
 
 
 class Capture:
@@ -80,12 +78,6 @@ class Capture:
         self._loop.remove_reader(self._listener)
         for sender in list(self._senders):
             self._forget(sender)
-
-
-def refuse_bodies_in_gym(layout: Layout) -> None:
-    """The gym's own requests, which make the incident, are messages too."""
-    if hides_faults(layout.root):
-        raise UsageError(HIDDEN_IN_GYM, remedy="`gym give-up` ends it", status=1)
 
 
 @asynccontextmanager

@@ -75,12 +75,20 @@ def test_mistakes(layout, capsys, words, error):
 
 def test_the_gym_allows_one_journal_at_a_time_and_no_bodies(layout, capsys):
     (layout.root / "gym.json").write_text("{}")
+    with layout.journal("store-0", 1).open("ab") as file:
+        file.write(frame((5.0, 3, "store-0", 1, "drop", "raft.vote", "store-1", 2, "f1")))
+        file.write(frame((5.0, 4, "store-0", 1, "hindered", {"rule": "f1"})))
+    layout.journal("supervisor", 1).touch()
+    for more in ((), ("--journal",)):
+        assert main(["logs", "--component", "supervisor", *more]) == 1
+        assert "gym" in capsys.readouterr().err
     assert main(["logs", "--journal"]) == 1
     assert main(["logs", "--journal", "--component", "s*"]) == 1
     assert not capsys.readouterr().out
     assert main(["logs", "--journal", "--component", "store-0", "-f"]) == 0
     out, error = capsys.readouterr()
     assert LINES[1] in out
+    assert out.endswith("drop raft.vote peer=store-1 id=2: lost\n")
     assert "hidden during a round of the gym" in error
 
 
