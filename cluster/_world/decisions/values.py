@@ -124,8 +124,9 @@ def saw(kind: str, obj: Mapping[str, Any], *aspects: Aspect) -> Saw:
 
 
 def record(host: Host, decision: Decision) -> None:
-    data = decision._asdict()
-    data["because"] = [[type(trigger).__name__, *trigger] for trigger in decision.because]
+    subject, rule, facts, triggers, waits, revision = decision  # `_asdict` would double the cost
+    because = [[type(trigger).__name__, *trigger] for trigger in triggers]
+    data = {"subject": subject, "rule": rule, "facts": facts, "because": because, "waits": waits, "revision": revision}
     host.note(DECISION, data)
 
 
