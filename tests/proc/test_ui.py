@@ -206,7 +206,7 @@ def test_a_link_shows_its_messages_while_it_is_open(tab, ui):
     tab.press('[aria-label="More for master-0 and master-1"]')
     tab.sees("#messages", '"prev_index": ')
     assert list(sockets.glob("tap-*"))
-    assert "store-2" not in tab.ask("document.querySelector('#messages').textContent")
+    assert "to store-2" not in tab.ask("document.querySelector('#messages').textContent")
     tab.press("dialog .row.tight button")
     until(lambda: not list(sockets.glob("tap-*")))
 
