@@ -51,7 +51,8 @@ def _read(layout: Layout) -> Evidence:
     machines = {placed.name: placed.machine for placed in placements(spec)}
     latest = max((record[0] for record in records), default=0.0)
     evidence = evidence_of_world(records, machines, max(time.time(), latest), cluster)
-    return replace(evidence, foreign=upstream_programs(spec), since=max(part.since for part in parts))
+    since = max(part.since for part in parts)
+    return replace(evidence, foreign=upstream_programs(spec), since=since, engine=spec.engine)
 
 
 def evidence_of_context(context: RunContext) -> Evidence:
@@ -66,4 +67,4 @@ def evidence_of_context(context: RunContext) -> Evidence:
     records = [*JOURNAL_SPOOLING.select(whole.network.records, REASONS), *whole.fault_notes]
     hosts = (host for name, host in whole.network.hosts.items() if cluster_of(name) == cluster)
     machines = {split(host.name)[1]: split(host.machine.name)[1] for host in hosts}
-    return evidence_of_world(records, machines, whole.time(), cluster)
+    return replace(evidence_of_world(records, machines, whole.time(), cluster), engine=context.spec.engine)

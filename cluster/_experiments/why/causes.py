@@ -132,6 +132,8 @@ class Causes:
                 return self.written(self._seen(noted, trigger))
             case Counted():
                 return self._counted(noted, trigger)
+            case Silence() if ended := self._end_of_holder(noted):
+                return ended
             case Silence():
                 ended = self._former_leader(noted, trigger, noted.time - trigger.seconds)
                 found = ended or self.obstructed(self._silent(noted, trigger, span))
@@ -185,6 +187,14 @@ class Causes:
         elif kind_of(counted.owner) == "DaemonSet":
             writes.append(changes.last(f"Node/{counted.place}", noted.write.change.revision, "created", "labels"))
         return self.written(max(filter(None, writes), key=lambda write: write.change.revision, default=None))
+
+    def _end_of_holder(self, noted: Noted) -> list[Link]:
+        """A holder that has stopped leading renews no more, even if the fault was over before its successor looked."""
+        if noted.decision.rule != "lease-acquired":
+            return []
+        acquisition = Earlier(noted.decision.facts["holder"], noted.decision.subject, "lease-acquired")
+        takeover = self.indexes.decisions.earlier(noted, acquisition)
+        return self.end_of_leadership(takeover, noted.time) if takeover else []
 
     def _missing_leader(self, noted: Noted) -> list[Link]:
         """A member that restarts stays without a leader only if it cannot hear the last one."""

@@ -42,8 +42,11 @@ class Evidence:
     operations: Sequence[Operation] = ()
     since: float = -math.inf
     """Notes from before this time may be missing, because a cluster keeps only the latest."""
+    engine: str = "raft"
 
     @property
     def has_reasons(self) -> bool:
         """It is false for a run or a cluster of an earlier release."""
+        if self.engine != "raft" and not any(host.startswith("apiserver-") for host in self.machines):
+            return True  # such a store notes no decision in any release, which the answers say themselves
         return any(note[4] in (DECISION, CHANGE) for note in self.notes)

@@ -14,6 +14,9 @@ from cluster._experiments.why.words import listed
 def role_state(causes: Causes, role: str, at: float) -> State:
     component = role.removeprefix("leader:")
     takeover = causes.indexes.decisions.last(role, at, *TAKEOVERS)
+    if role == STORE and causes.indexes.evidence.engine == "eventual":
+        step = Step(at, component, "runs the engine eventual, which records no reasons", "foreign")
+        return State("The store has no leader", [derived(step, (), "foreign", "each replica takes writes on its own")])
     if foreign := _foreign_leader(causes, component, at, takeover.host if takeover else ""):
         return foreign
     nobody = "The store has no leader" if role == STORE else f"No {component} leads"

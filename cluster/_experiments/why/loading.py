@@ -20,7 +20,8 @@ def evidence_of_run(run: Run) -> Evidence:
     """Of a federation, pass the run of one cluster (`history.members.of_cluster`)."""
     notes = notes_of(JOURNAL_SPOOLING.select(run.records, REASONS))
     now = max(run.meta.seconds, notes[-1][0] if notes else 0.0)
-    return Evidence(notes, faults_of(run.strikes), run.meta.machines, now, run.meta.programs, run.operations)
+    meta, faults = run.meta, faults_of(run.strikes)
+    return Evidence(notes, faults, meta.machines, now, meta.programs, run.operations, engine=meta.engine)
 
 
 def notes_of(reasons: Iterable[Record]) -> list[Record]:

@@ -98,5 +98,5 @@ async def move_leader(act: ActionContext) -> ActionResult:
     now = await admin.move_leader(to)
     hits = [(now, f"leads after {before}" if now != before else "led already", int(now != before), int(now == before))]
     return ActionResult(
-        f"{now} leads the store, after {before}", (now,), (), act.plain_args(), hits=hits, evidence="done"
+        f"move the leader from {before} to {now}", (now,), (), act.plain_args(), hits=hits, evidence="done"
     )

@@ -10,6 +10,8 @@ import pytest
 
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.election import Candidate, lead
+from cluster._world.decisions.values import Earlier, Silence, Started, Trigger
+from cluster._world.decisions.words import sentence
 from cluster._world.faults import Partition
 from cluster._world.host import Host
 from cluster._world.interface import eventually
@@ -22,6 +24,25 @@ FAST = dataclasses.replace(TIMING, leader_lease=3.0, leader_renew_deadline=2.0, 
 
 def lease(holder: str, renew: str = "t0", uid: str = "u") -> Object:
     return {"metadata": {"uid": uid, "name": "x"}, "spec": {"holderIdentity": holder, "renewTime": renew}}
+
+
+@pytest.mark.parametrize(
+    ("seen", "cause", "words"),
+    [
+        (["other", "other"], Silence("other", "lease.renew", 15, True), "saw no renewal of the Lease by other"),
+        (["other", ""], Earlier("other", "leader:x", "lease-released"), "took the Lease that other had released"),
+        (["host", "host"], Started(), "saw no renewal of its own former Lease for 15 s"),
+        (["other", None], Started(), "found the Lease free"),
+    ],
+)
+def test_a_new_leader_says_how_it_got_the_lease(seen: list[str | None], cause: Trigger, words: str) -> None:
+    me = Candidate("me", lease_duration=15, renew_deadline=10)
+    for holder, now in zip(seen, (100, 115), strict=True):
+        me.observe(None if holder is None else lease(holder), now)
+    me.record_renewal(lease("me"), 115, 115)
+    decision = me.acquisition("leader:x", "host", Started())
+    assert decision.because == (cause,)
+    assert sentence(decision).startswith(words)
 
 
 def test_only_a_lease_that_is_not_renewed_can_be_taken() -> None:
