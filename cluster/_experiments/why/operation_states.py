@@ -21,6 +21,10 @@ def operation_state(causes: Causes, number: int) -> State:
     text = f"gave up {what} after {end - operation.start:.2g} s: {operation.error or 'no answer'}"
     step = Step(end, operation.client, text, "operation", subject)
     found = _obstacles(causes, operation, Span(operation.start, instant(end).until))
+    if not (found or operation.error or operation.failure):
+        step = Step(operation.start, operation.client, f"sent {what}", "operation", subject)
+        sent = derived(step, origin="request", clause="the run ended before its answer came")
+        return State(f"Operation {number} ({what}) has no known outcome", [sent])
     outcome = "failed" if operation.outcome == "fail" else "has no known outcome"
     return State(f"Operation {number} ({what}) {outcome}", [derived(step, found)])
 

@@ -1,6 +1,7 @@
 """Answers about leaders, and about requests that the store does not serve, from simulated runs."""
 
 from dataclasses import replace
+from math import inf
 
 import pytest
 
@@ -32,7 +33,7 @@ def passes(answer, *rules):
 
 
 def failures(run, explainer):
-    numbers = [number for number, operation in enumerate(run.operations) if operation.outcome != "ok"]
+    numbers = [number for number, operation in enumerate(run.operations) if operation.error]
     assert numbers
     return [explainer.explain(f"op/{number}") for number in numbers]
 
@@ -53,6 +54,13 @@ def test_a_write_hangs_while_slow_disks_hold_up_the_commit():
     run, explainer = played(fault("disk", "members", way="slow", by=2.0), workload="register")
     for answer in failures(run, explainer):
         assert passes(answer, "raft-no-commit", "operation"), answer
+
+
+def test_an_operation_that_the_end_of_the_run_cuts_short_has_not_failed():
+    run, _ = played(workload="register", seconds=1.0)
+    unfinished = replace(run.operations[-1], outcome="unknown", end=inf)
+    answer = Explainer(evidence_of_run(replace(run, operations=(unfinished,)))).explain("op/0")
+    assert answer.headline.endswith("because the run ended before its answer came.")
 
 
 @pytest.mark.parametrize("engine", ["raftos", "eventual"])
