@@ -34,7 +34,7 @@ class Causes:
     # ── writes ───────────────────────────────────────────────────────────────────────────────────────────────
 
     def written(self, *writes: Write | None) -> list[Link]:
-        return [self._written(write) for write in writes if write is not None]
+        return [replace(self._written(write), starts_pod=_starts_pod(write)) for write in writes if write is not None]
 
     def _written(self, write: Write) -> Link:
         if noted := self.indexes.decisions.behind.get(write):
@@ -76,7 +76,9 @@ class Causes:
 
     def decided(self, noted: Noted) -> Link:
         if noted not in self._decided:
-            self._decided[noted] = Link(noted, self._step(noted), cache(partial(self._causes, noted, None)))
+            causes = cache(partial(self._causes, noted, None))
+            starts_pod = noted.decision.rule == "container-started"
+            self._decided[noted] = Link(noted, self._step(noted), causes, starts_pod=starts_pod)
         return self._decided[noted]
 
     def waiting(self, wait: Noted, span: Span) -> Link:
@@ -273,6 +275,10 @@ class Causes:
                 return fault_link(fault)
             case Hits() as hits:
                 return _hit(hits, obstacle.span)
+
+
+def _starts_pod(write: Write) -> bool:
+    return kind_of(write.change.subject) == "Pod" and write.touches(("created", "bound"))
 
 
 def _hit(hits: Hits, span: Span) -> Link:

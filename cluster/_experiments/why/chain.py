@@ -20,7 +20,8 @@ _ORIGINS: tuple[Origin, ...] = ("fault", "foreign", "request", "end of record", 
 class Link:
     """A step, and how to find its causes. Links with the same `key` are one.
 
-    A link with an `origin` begins a chain, and its `clause` can follow the word "because"."""
+    A link with an `origin` begins a chain, and its `clause` can follow the word "because". One that `starts_pod`
+    says why a pod exists, which is not why that pod fails or waits later."""
 
     key: Hashable
     step: Step
@@ -28,6 +29,7 @@ class Link:
     origin: Origin | None = None
     clause: str = ""
     fault: Fault | None = None
+    starts_pod: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +70,7 @@ class _Graph:
                     self._links[cause.key] = cause
                     queue.append(cause)
 
-    def behind(self, ends: Sequence[Link]) -> list[Link]:
+    def behind(self, ends: Sequence[Link], *, with_starts: bool = True) -> list[Link]:
         """Returns the links with all of their causes before them. Waits for each other form a cycle, which is cut."""
         ordered: list[Link] = []
         seen: set[Hashable] = set()
@@ -77,7 +79,7 @@ class _Graph:
             key, is_done = stack.pop()
             if is_done:
                 ordered.append(self._links[key])
-            elif key not in seen:
+            elif key not in seen and (with_starts or not self._links[key].starts_pod):
                 seen.add(key)
                 stack.append((key, True))
                 stack.extend((cause, False) for cause in reversed(self.causes[key]))
@@ -131,18 +133,24 @@ def _beginnings(links: Sequence[Link]) -> tuple[Origin, list[Link]]:
 
 
 def _headline(state: State, graph: _Graph, machines: Mapping[str, str]) -> str:
-    origin, beginnings = _beginnings(graph.behind(state.waits or state.history))
+    ends = state.waits or state.history
+    if not ends:
+        return f"{state.text}."
+    is_about_start = not state.waits and any(link.starts_pod for link in ends)
+    links = graph.behind(ends, with_starts=is_about_start) or graph.behind(ends)
+    origin, beginnings = _beginnings(links)
     if faults := dict.fromkeys(fault_clause(link.fault, machines) for link in beginnings if link.fault):
         return f"{state.text} because {listed(list(faults), 'faults struck')}."
-    clauses = [link.clause for link in beginnings if link.clause]
-    if state.waits:
-        innermost = next((link.step for link in graph.behind(state.waits) if link.step.waits), None)
-        if innermost is not None:
-            return f"{state.text} because {innermost.host} {innermost.text.rstrip('.')}."
-    if not state.links:
-        return f"{state.text}."
-    if not clauses:
-        return f"{state.text}, and the record does not say why."
+    if state.waits and (waits := [link for link in links if link.step.waits]):
+        return _because_of_step(state, waits[0].step)
+    if not beginnings:
+        return _because_of_step(state, links[0].step)
     if origin == "start":
         return f"{state.text}, and nothing has changed that since the cluster started."
-    return f"{state.text} because {clauses[-1]}."
+    if clauses := [link.clause for link in beginnings if link.clause]:
+        return f"{state.text} because {clauses[-1]}."
+    return f"{state.text}, and the record does not say why."
+
+
+def _because_of_step(state: State, step: Step) -> str:
+    return f"{state.text} because {step.host} {step.text.rstrip('.')}."

@@ -69,6 +69,8 @@ class DecisionIndex:
         self._by_rule.setdefault((noted.host, subject, decision.rule), []).append(noted)
         if decision.waits:
             self.waits.setdefault(subject, []).append(noted)
+            if held := decision.facts.get("holds"):  # a pod that its StatefulSet does not create yet
+                self.waits.setdefault(held, []).append(noted)
             self._waits_of_host.setdefault((noted.host, subject), []).append(noted)
             for trigger in decision.because:
                 if isinstance(trigger, Awaited):

@@ -53,7 +53,8 @@ class Explainer:
         """Returns the roles and the objects, also the deleted ones, about which something is recorded."""
         if not self._has_reasons:
             return []
-        decided = [subject for subject in self._indexes.decisions.by_subject if "/" in subject]
+        decisions = self._indexes.decisions
+        decided = [subject for subject in (*decisions.by_subject, *decisions.waits) if "/" in subject]
         return [*self._roles, *sorted({*self._indexes.changes.by_subject, *decided})]
 
     def waiting(self) -> list[str]:

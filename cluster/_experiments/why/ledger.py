@@ -6,6 +6,7 @@ the order of their revisions, and a new pod fills the oldest vacancy.
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
@@ -27,6 +28,7 @@ class Vacancy:
 
 @dataclass(slots=True)
 class _Account:
+    owner: str
     wanted: int | None = None
     """It is None for an owner without replicas."""
     active: int = 0
@@ -62,8 +64,8 @@ class Ledger:
         """For the creation of a pod, the loss of another one or the scaling of its owner."""
         self._place_of = place_of
         self._accounts: dict[str, _Account] = {}
-        self._owners: dict[str, str] = {}
-        """The owner for which each pod counts, by uid. It is "" for a pod that counts for none."""
+        self._counted_in: dict[str, _Account] = {}
+        """The account in which each pod counts, by uid."""
         self._lost: set[str] = set()
         self._losses: dict[str, list[Write]] = {}
         self._replaced_at: dict[Write, float] = {}
@@ -75,47 +77,53 @@ class Ledger:
 
     def unreplaced(self, owner: str, at: float) -> list[Write]:
         """Returns the losses that no pod had made up for by that time, the latest first."""
-        losses = reversed(self._losses.get(owner, ()))
-        return [loss for loss in losses if loss.time <= at < self._replaced_at.get(loss, at + 1)]
+        return [loss for loss in reversed(self._losses.get(owner, ())) if self.is_unreplaced(loss, at)]
+
+    def is_unreplaced(self, write: Write, at: float) -> bool:
+        return write.time <= at < self._replaced_at.get(write, -math.inf)
 
     def _enter_owner(self, write: Write) -> None:
         change = write.change
         if "created" in change.aspects and change.subject in self._accounts:
-            self._accounts[change.subject] = _Account()
-            self._owners = {uid: "" if owner == change.subject else owner for uid, owner in self._owners.items()}
+            del self._accounts[change.subject]  # it was that of an earlier owner with this name
         if type(replicas := change.aspects.get("spec")) is int:
-            self._accounts.setdefault(change.subject, _Account()).scale(write, replicas)
+            self._account(change.subject).scale(write, replicas)
 
     def _enter_pod(self, write: Write) -> None:
         change = write.change
         if change.uid in self._lost:
             return
-        before, after = self._owners.get(change.uid), change.owner
+        before = self._counted_in.get(change.uid)
+        after = before if before and before.owner == change.owner else self._account(change.owner)
         if write.touches(LOSSES):
             self._lost.add(change.uid)
-            after = ""
-            if before is None and change.owner:  # it is older than the record
-                before = change.owner
-                self._accounts.setdefault(before, _Account()).active += 1
-        self._owners[change.uid] = after
-        if before and before != after:
-            self._lose(before, write)
-        if after and before != after:
+            if before is None:  # the pod is older than the record
+                after.active += 1
+            self._lose(before or after, write)
+        elif before is not after:
+            self._counted_in[change.uid] = after
+            if before is not None:
+                self._lose(before, write)
             self._gain(after, write)
 
-    def _lose(self, owner: str, write: Write) -> None:
-        account = self._accounts[owner]
+    def _account(self, owner: str) -> _Account:
+        if owner not in self._accounts:
+            self._accounts[owner] = _Account(owner, wanted=None if owner else 0)  # nobody replaces a bare pod
+        return self._accounts[owner]
+
+    def _lose(self, account: _Account, write: Write) -> None:
+        owner = account.owner
         account.active -= 1
         if account.wanted is not None and account.active >= account.wanted:
             return  # it was one too many
         self._losses.setdefault(owner, []).append(write)
+        self._replaced_at[write] = math.inf
         if kind_of(owner) in _WITH_PLACES:
             account.places[write.change.node if kind_of(owner) == "DaemonSet" else write.change.subject] = write
         else:
             account.vacancies.append(Vacancy(write))
 
-    def _gain(self, owner: str, write: Write) -> None:
-        account = self._accounts.setdefault(owner, _Account())
+    def _gain(self, account: _Account, write: Write) -> None:
         account.active += 1
         if "created" not in write.change.aspects:
             return

@@ -27,7 +27,7 @@ def object_state(causes: Causes, subject: str, at: float) -> State:
     history, kind = causes.indexes.changes.named(subject, at), kind_of(subject)
     if history is None:
         waits = causes.holding(subject, at)
-        text = f"{title(subject)} waits" if waits else f"The record has no change of {title(subject)} by then"
+        text = f"{title(subject)} is not created" if waits else f"The record has no change of {title(subject)} by then"
         return State(text, waits=waits)
     if history.last(at, "removed"):
         return _removed(causes, history, at)
@@ -67,7 +67,10 @@ def _awaiting_kubelet(causes: Causes, node: str, work: str, subject: str, at: fl
 
 def _awaiting_replacement(causes: Causes, history: ObjectHistory, at: float) -> list[Link]:
     owner = history.latest(at).change.owner
-    if set(history.writes).isdisjoint(causes.indexes.ledger.unreplaced(owner, at)):
+    if not any(causes.indexes.ledger.is_unreplaced(write, at) for write in history.writes):
+        return []
+    controller = causes.indexes.changes.named(owner, at)
+    if controller is None or not controller.exists(at) or controller.value(at, "spec") == 0:
         return []
     work = f"replace {title(history.subject)}"
     return awaiting_role(causes, _MANAGER, work, history.subject, at) or causes.holding(owner, at)
@@ -114,7 +117,8 @@ def _pod(causes: Causes, pod: ObjectHistory, at: float) -> State:
         return _unready_pod(causes, pod, links, at)
     if at > readiness.time and (waits := _awaiting_kubelet(causes, node, f"report on {name}", subject, at)):
         return State(f"{name} still counts as ready, but nothing is heard of it", placed, waits)
-    if causes.indexes.changes.last(subject, readiness.change.revision - 1, "ready"):
+    if unready := causes.indexes.changes.last(subject, readiness.change.revision - 1, "ready"):
+        links = causes.written(unready, readiness)
         return State(f"{name} is ready again on {node}, after it was not ready", links)
     return State(f"{name} runs on {node}", [*placed, *links])
 

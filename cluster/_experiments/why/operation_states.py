@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from cluster._experiments.history.record import Operation
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import Causes
@@ -18,15 +20,17 @@ def operation_state(causes: Causes, number: int) -> State:
         step = Step(operation.end, operation.client, f"got an answer to {what}", "operation", subject)
         return State(f"Operation {number} was answered", consequences=[derived(step, origin="request")])
     end = min(operation.failure.time if operation.failure else operation.end, evidence.now)
-    text = f"gave up {what} after {end - operation.start:.2g} s: {operation.error or 'no answer'}"
+    text = f"gave up {what} after {round(end - operation.start, 3):g} s: {operation.error or 'no answer'}"
     step = Step(end, operation.client, text, "operation", subject)
     found = _obstacles(causes, operation, Span(operation.start, instant(end).until))
     if not (found or operation.error or operation.failure):
         step = Step(operation.start, operation.client, f"sent {what}", "operation", subject)
         sent = derived(step, origin="request", clause="the run ended before its answer came")
         return State(f"Operation {number} ({what}) has no known outcome", [sent])
+    if operation.asks_service and (not found or any(link.step.rule == "stale-endpoint" for link in found)):
+        step = replace(step, text=f"{text}; the record does not say which pod was asked")
     outcome = "failed" if operation.outcome == "fail" else "has no known outcome"
-    return State(f"Operation {number} ({what}) {outcome}", [derived(step, found)])
+    return State(f"Operation {number} ({what}) {outcome}", [derived(step, found, None if found else "end of record")])
 
 
 def _obstacles(causes: Causes, operation: Operation, span: Span) -> list[Link]:

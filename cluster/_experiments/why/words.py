@@ -73,6 +73,9 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
     """Returns what can follow "because", such as "worker-1 lost power"."""
     if cuts := [effect for effect in fault.effects if effect.kind == "cut"]:
         return _cut_clause(cuts)
+    targets = {effect.kind: effect.targets for effect in fault.effects}
+    if "cordoned" in targets and "evicted" in targets:
+        return _about(targets["cordoned"], "{who} {was} drained")
     for kind, words in _EFFECTS.items():
         effects = [effect for effect in fault.effects if effect.kind == kind]
         if kind in ON_LINKS and effects:

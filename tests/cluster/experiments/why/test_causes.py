@@ -1,0 +1,187 @@
+"""The explainer on records that are written by hand, and the forms of its answers."""
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._experiments.history.effects import Effect
+from cluster._experiments.why.answer import Answer, Message, Step
+from cluster._experiments.why.evidence import Evidence, Fault
+from cluster._experiments.why.explainer import Explainer
+from cluster._experiments.why.formats import as_mermaid, as_text
+from cluster._world.decisions.values import Change, Counted, Decision, Saw, Silence, record
+from cluster._world.hindrances import Hindrance
+
+MANAGER = "controller-manager-0"
+MACHINES = {MANAGER: "master-0", "apiserver-0": "master-0", "kubelet-1": "worker-1"}
+SET, NODE = "ReplicaSet/default/web", "Node/worker-1"
+
+
+class Story:
+    """Each write takes a second, and its revision is its time."""
+
+    def __init__(self):
+        self.notes, self.faults, self.now = [], [], 10
+
+    def note(self, event, data, host=MANAGER, at=None):
+        self.notes.append((self.now if at is None else at, 0, host, 1, event, data))
+
+    def write(self, subject, uid="", owner="", by="user", **aspects):
+        self.now += 1
+        writer = MANAGER if by == "component" else "someone"
+        change = Change(subject, uid or subject, self.now, writer, "update", aspects, owner, by=by)
+        self.note("change", change._asdict(), "apiserver-0")
+
+    def decide(self, subject, rule, trigger, **facts):
+        record(self, Decision(subject, rule, facts, (trigger,), revision=self.now))
+
+    def create(self, name, owner=SET, uid=""):
+        subject = f"Pod/default/{name}"
+        self.write(subject, uid, owner, "component", created=True)
+        self.decide(subject, "replica-created", Counted(owner, self.now), pods=0, wanted=1, kind="Set", owner="web")
+
+    def lose(self, name, owner=SET, uid=""):
+        subject = f"Pod/default/{name}"
+        self.write(subject, uid, owner, removed=True)
+        self.fault(f"loss of {uid or name}", "deleted", name, self.now, self.now, subject)
+
+    def fault(self, id, effect, target, since, until, *subjects):
+        self.faults.append(Fault(id, id, id, since, until, (Effect(effect, (target,), since, until),), (id,), subjects))
+
+    def explain(self, subject, at=None):
+        notes = sorted(self.notes, key=lambda note: note[0])
+        return Explainer(Evidence(notes, self.faults, MACHINES, self.now)).explain(subject, at)
+
+
+def two_pods():
+    story = Story()
+    story.write(SET, created=True, spec=2)
+    story.create("a")
+    story.create("b")
+    return story
+
+
+def test_each_new_pod_has_its_own_cause():
+    story = two_pods()
+    story.lose("a")
+    story.write(SET, spec=3)
+    story.lose("b")
+    for name in "cde":
+        story.create(name)
+    assert [story.explain(name).faults for name in "cde"] == [("loss of a",), (), ("loss of b",)]
+    assert story.explain("d").headline == "d was created because you scaled ReplicaSet web from 2 to 3."
+
+
+def test_a_loss_that_a_scaling_down_has_absorbed_causes_no_later_pod():
+    story = two_pods()
+    story.lose("a")
+    story.write(SET, spec=1)
+    story.write(SET, spec=2)
+    story.create("c")
+    assert story.explain("c").origin == "request"
+
+
+def test_namesakes_have_their_own_causes():
+    story, owner = Story(), "StatefulSet/default/db"
+    story.write(owner, created=True, spec=1)
+    times = []
+    for uid in ("first", "second", "third"):
+        story.create("db-0", owner, uid)
+        times.append(story.now)
+        story.lose("db-0", owner, uid)
+    assert [story.explain("db-0", at).faults for at in times] == [(), ("loss of first",), ("loss of second",)]
+
+
+def test_an_eviction_goes_back_to_its_own_taint_and_not_to_a_later_one():
+    story = two_pods()
+    story.write(NODE, by="foreign", taints=["broken"])
+    story.write(NODE, taints=["broken", "other"])
+    story.write("Pod/default/a", owner=SET, by="component", deleting=[])
+    story.decide("Pod/default/a", "taint-evicted", Saw(NODE, story.now, ("taints",)), taint="broken", seconds=0)
+    assert story.explain("a").origin == "foreign"
+
+
+@pytest.mark.parametrize(
+    ("faults", "named"),
+    [
+        ({"stopped": (9.2, 20), "slowed": (0, 20), "cut": (9.0, 9.1)}, ("stopped",)),
+        ({"stopped": (9.2, 10), "cut": (10, 20)}, ("stopped", "cut")),
+        ({"stopped": (9.5, 9.9), "lossy": (9.1, 20)}, ("lossy",)),
+        ({"slowed": (9, 20), "cut": (1, 5)}, ()),
+    ],
+)
+def test_a_silence_names_the_faults_that_were_needed_and_no_others(faults, named):
+    story = Story()
+    for effect, (since, until) in faults.items():
+        story.fault(effect, effect, "kubelet-1", since, until)
+        if effect == "stopped":
+            story.note("pause", {}, "kubelet-1", since)
+            story.note("resume", {}, "kubelet-1", until)
+        else:
+            how, seconds = ("delayed", 0.005) if effect == "slowed" else ("dropped", 0.0)
+            hit = Hindrance(effect, how, "kubelet-1", "apiserver-0", "lease.renew", seconds, covers=until - since)
+            story.note("hindered", hit._asdict(), "kubelet-1", since)
+    story.write(NODE, by="component", ready=False)
+    story.decide(NODE, "node-marked-unknown", Silence("kubelet-1", "lease.*", 2, True), seconds=2)
+    answer = story.explain("worker-1")
+    assert (answer.faults, answer.origin) == (named, "fault" if named else "end of record")
+
+
+@pytest.fixture
+def names():
+    story = Story()
+    for subject in (SET, NODE, "Lease/n/worker-1", "Service/default/web", "Pod/shop/db-0", "Widget/default/w"):
+        story.write(subject, created=True)
+    return story
+
+
+@pytest.mark.parametrize(
+    ("subject", "spellings"),
+    [
+        (SET, ["rs/web", "replicasets.apps/default/web", SET]),
+        (NODE, ["worker-1", "no/shop/worker-1", "machine/worker-1"]),
+        ("Pod/shop/db-0", ["db-0", "pods/db-0", "po/shop/db-0"]),
+        ("Widget/default/w", ["widgets.example.com/w"]),
+    ],
+)
+def test_subjects_are_spelt_as_for_kubectl(names, subject, spellings):
+    assert {names.explain(spelling).subject for spelling in spellings} == {subject}
+
+
+@pytest.mark.parametrize(
+    ("text", "remedy"),
+    [
+        ("pod/db-1", "pod/shop/db-0"),
+        ("pod/other/db-0", "pod/shop/db-0"),
+        ("web", "replicaset/web, service/web"),
+        ("leader:controler-manager", "leader:controller-manager"),
+        ("op/-1", "workload"),
+        ("", "such as pod/web-0"),
+    ],
+)
+def test_an_unknown_subject_gets_the_nearest_names(names, text, remedy):
+    with pytest.raises(UsageError) as raised:
+        names.explain(text)
+    assert remedy in raised.value.remedy
+
+
+def test_a_record_without_decisions_says_that_it_has_no_reasons():
+    assert Story().explain("pod/any").origin == "no reasons"
+
+
+def test_a_long_answer_keeps_its_faults_and_says_what_is_left_out():
+    steps = [Step(number, "you" if number == 25 else "host", f"step {number}", "rule") for number in range(50)]
+    lines = as_text(Answer("x", "Headline.", tuple(steps), "fault")).splitlines()
+    assert len(lines) == 20
+    assert {"0", "25", "49"} <= {line.split()[-1] for line in lines}
+    assert "32 steps" in lines[-1]
+
+
+def test_users_text_stays_text():
+    text = 'a\nend; \x1b[2J <b> %%{init: {}}%% $$x$$ "`\u202e'
+    step = Step(0, text, text, "rule", messages=(Message("end", text, text),))
+    answer = Answer("x", text, (step,), "request")
+    assert [line.isprintable() for line in as_text(answer).split("\n")] == [True, True]
+    diagram = as_mermaid(answer)
+    assert len(diagram.splitlines()) == 6
+    assert set(diagram).isdisjoint('\x1b<%{$"`\u202e')
+    assert "end;" not in diagram
