@@ -1,4 +1,13 @@
 """Answers why something has happened, or has not, from the decisions that components have recorded.
 
-`evidence` holds what a run or a running cluster has recorded, and `explainer` follows it into an `answer`.
+evidence, loading, standing     what a run or a running cluster has recorded
+explainer, subjects             take a question, and find the subject that it means
+indexes                         built once: `change_index`, `decision_index`, `processes`, `ledger` and `obstacles`
+ledger                          which loss or scaling has left room for a new pod
+obstacles                       what has kept one host from hearing another
+*_states                        what holds for an object, a host or an operation, and what it waits for
+causes                          follows a write or a decision one step back
+chain, words                    collect these links into an `answer`, and word its headline
+formats                         an answer as text, data or Mermaid
+main_chain, suggestions         choose the questions that are worth asking
 """

@@ -47,7 +47,9 @@ class Causes:
             write.time, change.writer or write.apiserver, text, "change", change.subject, revision=change.revision
         )
         if change.by in ("user", "unknown") and (fault := self.indexes.fault_behind(write)):
-            return derived(replace(step, host=write.apiserver), [fault_link(fault)])
+            if len(fault.subjects) == 1 or kind_of(change.subject) == "Node":
+                return fault_link(fault)  # its own words say what was written
+            return derived(replace(step, host=write.apiserver, text=f"{text} at your request"), [fault_link(fault)])
         if change.by == "user":
             return Link(write, replace(step, host=YOU, rule="request"), origin="request", clause=f"you {text}")
         if change.by == "foreign" or change.writer in self.indexes.evidence.foreign:
@@ -108,6 +110,8 @@ class Causes:
         )
 
     def _heard(self, noted: Noted) -> Iterator[Message]:
+        if noted.decision.rule == "raft-pre-vote":
+            yield from (Message(voter, noted.host, "raft.prevote-reply") for voter in noted.decision.facts["voters"])
         for trigger in noted.decision.because:
             if isinstance(trigger, Silence):
                 yield Message(trigger.peer, noted.host, trigger.kind, missed=True)
@@ -134,10 +138,10 @@ class Causes:
                 return self.written(self._seen(noted, trigger))
             case Counted():
                 return self._counted(noted, trigger)
-            case Silence() if ended := self._end_of_holder(noted):
-                return ended
             case Silence():
-                ended = self._former_leader(noted, trigger, noted.time - trigger.seconds)
+                # A Lease's holder gives up before it is replaced. Raft's leader may step down as a mere side effect.
+                by = noted.time if trigger.through_store else noted.time - trigger.seconds
+                ended = self._former_leader(noted, trigger, by)
                 found = ended or self.obstructed(self._silent(noted, trigger, span))
                 return found or self._former_leader(noted, trigger, noted.time)
             case Earlier():
@@ -189,14 +193,6 @@ class Causes:
         elif kind_of(counted.owner) == "DaemonSet":
             writes.append(changes.last(f"Node/{counted.place}", noted.write.change.revision, "created", "labels"))
         return self.written(max(filter(None, writes), key=lambda write: write.change.revision, default=None))
-
-    def _end_of_holder(self, noted: Noted) -> list[Link]:
-        """A holder that has stopped leading renews no more, even if the fault was over before its successor looked."""
-        if noted.decision.rule != "lease-acquired":
-            return []
-        acquisition = Earlier(noted.decision.facts["holder"], noted.decision.subject, "lease-acquired")
-        takeover = self.indexes.decisions.earlier(noted, acquisition)
-        return self.end_of_leadership(takeover, noted.time) if takeover else []
 
     def _missing_leader(self, noted: Noted) -> list[Link]:
         """A member that restarts stays without a leader only if it cannot hear the last one."""

@@ -9,7 +9,7 @@ from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import Causes
 from cluster._experiments.why.chain import Link, State, derived
 from cluster._experiments.why.object_states import service_state
-from cluster._experiments.why.obstacles import Span, instant
+from cluster._experiments.why.obstacles import BRIEF, Span, instant
 
 
 def operation_state(causes: Causes, number: int) -> State:
@@ -18,6 +18,9 @@ def operation_state(causes: Causes, number: int) -> State:
     what = f"{operation.function} {operation.key}".strip()
     if operation.outcome == "ok":
         step = Step(operation.end, operation.client, f"got an answer to {what}", "operation", subject)
+        span = Span(operation.start, operation.end)
+        if span.seconds > BRIEF and (found := _obstacles(causes, operation, span)):
+            return State(f"Operation {number} ({what}) hung for {span.seconds:.1f} s", [derived(step, found)])
         return State(f"Operation {number} was answered", consequences=[derived(step, origin="request")])
     end = min(operation.failure.time if operation.failure else operation.end, evidence.now)
     text = f"gave up {what} after {round(end - operation.start, 3):g} s: {operation.error or 'no answer'}"

@@ -68,11 +68,11 @@ def _fits(subject: str, qualifiers: Sequence[str]) -> bool:
     return word.lower().partition(".")[0] in (custom, f"{custom}s", f"{custom}es", f"{custom[:-1]}ies")
 
 
-def typed(subject: str) -> str:
-    """Returns the subject as a user would type it."""
+def as_typed(subject: str, namespace: str = "default") -> str:
+    """Returns "pod/web-0" for "Pod/default/web-0". Any other namespace than the given one stays in it."""
     kind, slash, key = subject.partition("/")
-    return f"{kind.lower()}{slash}{key.removeprefix('default/')}"
+    return kind.lower() + slash + key.removeprefix(f"{namespace}/")
 
 
 def _typed(subjects: Iterable[str]) -> str:
-    return printable(", ".join(map(typed, subjects)))
+    return printable(", ".join(map(as_typed, subjects)))

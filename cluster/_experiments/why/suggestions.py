@@ -9,6 +9,7 @@ from cluster._experiments.why.answer import Answer
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.main_chain import Question, answers
+from cluster._experiments.why.subjects import as_typed
 
 REACTIONS, WAITS, OPERATIONS = 10, 6, 3
 """So many of each are listed, which fills twenty lines."""
@@ -41,9 +42,3 @@ def _suggestion(explainer: Explainer, question: Question, then: Answer) -> Sugge
     if all((step.time, step.rule) in told_now for step in then.steps if not step.waits):
         return Suggestion(as_typed(question.subject), None, now.headline)
     return Suggestion(as_typed(question.subject), question.at, then.headline)
-
-
-def as_typed(subject: str, namespace: str = "default") -> str:
-    """Returns "pod/web-0" for "Pod/default/web-0". Any other namespace than the given one stays in it."""
-    kind, slash, key = subject.partition("/")
-    return kind.lower() + slash + key.removeprefix(f"{namespace}/")

@@ -76,6 +76,8 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
     targets = {effect.kind: effect.targets for effect in fault.effects}
     if "cordoned" in targets and "evicted" in targets:
         return _about(targets["cordoned"], "{who} {was} drained")
+    if fault.action == "idle" and "ended" in targets:
+        return _about(targets["ended"], "{who} {was} made to run nothing")
     for kind, words in _EFFECTS.items():
         effects = [effect for effect in fault.effects if effect.kind == kind]
         if kind in ON_LINKS and effects:

@@ -99,7 +99,7 @@ def subjects(line: TypedLine, begun: str) -> Iterable[str]:
     from cluster._base.errors import UsageError
     from cluster._entrances.cli.why import chosen_evidence
     from cluster._experiments.why.explainer import Explainer
-    from cluster._experiments.why.suggestions import as_typed
+    from cluster._experiments.why.subjects import as_typed
 
     run, cluster, namespace = (["", *line.values(option)][-1] for option in ("--run", "--cluster", "--namespace"))
     try:

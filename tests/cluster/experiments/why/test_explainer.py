@@ -103,9 +103,9 @@ def test_a_pod_that_fails_by_itself_is_not_blamed_on_its_creation():
 
 def test_a_write_that_hangs_is_followed_to_both_lost_members():
     explainer, evidence, _ = played("no quorum")
-    failed = [number for number, operation in enumerate(evidence.operations) if operation.outcome != "ok"]
-    assert failed
-    for number in failed:
+    hung = [number for number, operation in enumerate(evidence.operations) if operation.end - operation.start > 1]
+    assert hung
+    for number in hung:
         assert actions(explainer.explain(f"op/{number}")) == ["kill", "pause"]
 
 
