@@ -13,7 +13,9 @@ UNANSWERED = "unanswered-write"
 """The `Change` that a write would make, whose outcome is unknown. Its revision is the one that it was to replace."""
 STRUCK, STRUCK_AGAIN, UNDONE = "struck", "struck-again", "undone"
 """The events of `World.note_fault`. There, a "heal" without a rule ends all faults."""
+DOWN = "down"
+"""The supervisor is about to end every process of the cluster."""
 
 OF_PROCESSES = ("boot", "crash", "exit", "exited", "pause", "resume", "poweroff", "poweron", "remove", "wipe")
 OF_FAULTS = ("heal", "expire", HINDERED, AWAITS_RETRANSMISSION)
-REASONS = frozenset((DECISION, CHANGE, WITNESSED, UNANSWERED, "role", *OF_PROCESSES, *OF_FAULTS))
+REASONS = frozenset((DECISION, CHANGE, WITNESSED, UNANSWERED, DOWN, "role", *OF_PROCESSES, *OF_FAULTS))

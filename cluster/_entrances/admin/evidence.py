@@ -12,13 +12,13 @@ from cluster._entrances.admin.session import load_spec
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.standing import evidence_of_world
 from cluster._kubernetes.topology import placements, upstream_programs
-from cluster._world.journal import JOURNAL_SPOOLING
+from cluster._world.journal import JOURNAL_SPOOLING, Record
 from cluster._world.member_world import MemberWorld
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import FAULTS, hosts_in, read_latest
 from cluster._world.proc.supervisor.event_log import SUPERVISOR
 from cluster._world.proc.world import ProcWorld
-from cluster._world.reasons import REASONS
+from cluster._world.reasons import DOWN, REASONS
 
 if TYPE_CHECKING:
     from cluster._experiments.execution.context import RunContext
@@ -50,9 +50,16 @@ def _read(layout: Layout) -> Evidence:
     records = [record for part in parts for record in part.records]
     machines = {placed.name: placed.machine for placed in placements(spec)}
     latest = max((record[0] for record in records), default=0.0)
-    evidence = evidence_of_world(records, machines, max(time.time(), latest), cluster)
+    now = max(time.time(), latest) if layout.world.is_up() else _stopped_at(records) or latest
+    evidence = evidence_of_world([record for record in records if record[0] <= now], machines, now, cluster)
     since = max(part.since for part in parts)
     return replace(evidence, foreign=upstream_programs(spec), since=since, engine=spec.engine)
+
+
+def _stopped_at(records: list[Record]) -> float | None:
+    """Returns when `down` began, if that has ended the cluster. After it, every answer would only say that."""
+    booted = max((record[0] for record in records if record[4] == "boot"), default=0.0)
+    return min((record[0] for record in records if record[4] == DOWN and record[0] > booted), default=None)
 
 
 def evidence_of_context(context: RunContext) -> Evidence:

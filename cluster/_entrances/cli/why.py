@@ -35,7 +35,7 @@ def why_command(
 
     SUBJECT is an object, also a deleted one; leader:store, leader:scheduler or leader:controller-manager; or op/N, a
     failed operation of a run. Without it, the command lists what is worth asking. It reads only files, so it also
-    works while the store has no quorum and after `down`.
+    works while the store has no quorum. A stopped cluster is explained as it was before `down`.
 
     \b
     why pod/web-0

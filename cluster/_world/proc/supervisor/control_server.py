@@ -51,6 +51,7 @@ from cluster._world.proc.supervisor.owners import Owner, Sender
 from cluster._world.proc.supervisor.registry import HostRecord, ProcessChannel
 from cluster._world.proc.supervisor.supervisor import Supervisor, SupervisorContext
 from cluster._world.proc.text_log import logger
+from cluster._world.reasons import DOWN
 from cluster._world.wire import pack
 
 Handler = Callable[["Connection", Message], Awaitable[Any]]
@@ -308,6 +309,7 @@ class ControlServer:
     async def end(self) -> None:
         """End every process of the cluster."""
         s = self.supervisor
+        s.event_log.add(DOWN, {})
         self.held.stored.stop()
         for record in s.registry.records.values():
             record.killed = True
