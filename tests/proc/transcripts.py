@@ -17,13 +17,14 @@ VARYING = (
     (r"\b\d+(\.\d+){3}\b", "IP"),
     (r"\b(\d+m)?\d+(\.\d+)? ?(ms|s|m)\b", "TIME"),
     (r"\b(web|nginx|log-agent)-[\w-]+", r"\1-POD"),
-    (r"\b(store|master)-\d", r"\1-N"),
+    (r"\b(store|master|controller-manager|scheduler)-\d", r"\1-N"),
     (r"((web|nginx)-POD \S+ Running .*)worker-\d", r"\1worker-N"),
+    (r"(runs on|chose) worker-\d", r"\1 worker-N"),
 )
-"""These differ from run to run. The last is the node that the scheduler has chosen."""
+"""These differ from run to run. The last two are the node that the scheduler has chosen."""
 COUNTING = re.compile(r" (cap$|store status|run )")
 """These commands print counts of operations, which differ too."""
-LOOKING = re.compile(r" (get |store status)")
+LOOKING = re.compile(r" (get |store status|why\b)")
 """These commands change nothing. A reader repeats them until the cluster has reacted."""
 
 

@@ -13,7 +13,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.evidence import evidence_of_cluster, evidence_of_context
-from cluster._entrances.admin.session import hides_faults
+from cluster._entrances.admin.messages.gym_rules import refuse_in_round
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.run import Run
 from cluster._experiments.why import answer, formats
@@ -31,7 +31,7 @@ class Answer(answer.Answer):
     """Why something happened, or has not. It prints as `capstan why` does.
 
     `headline` says it in one sentence, and `steps` has causes before effects. `origin` says where the chain begins,
-    and `faults` has the IDs of the faults in it."""
+    such as at a "fault" or a "request". `faults` numbers its faults as a run does, which `heal` does not take."""
 
     def __str__(self) -> str:
         return formats.as_text(self)
@@ -50,10 +50,9 @@ class Answer(answer.Answer):
 
 def evidence_in_folder(where: Path) -> Evidence:
     """Reads only files, so the cluster may be stopped or without a quorum. Raises UsageError in a round of the gym."""
-    if hides_faults(where):
-        # Even a chain without its first step would name the place, which is half of the task.
-        raise UsageError("causes are hidden during a round of the gym", remedy="`gym give-up` ends it", status=1)
-    return evidence_of_cluster(Layout.of(where))
+    layout = Layout.of(where)
+    refuse_in_round(layout, "causes")  # even without its first step a chain names the place, which is half of the task
+    return evidence_of_cluster(layout)
 
 
 def evidence_in_context(context: RunContext) -> Evidence:

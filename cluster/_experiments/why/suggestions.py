@@ -16,7 +16,7 @@ REACTIONS, WAITS, OPERATIONS = 10, 6, 3
 
 
 class Suggestion(NamedTuple):
-    """`subject` is spelt as a user types it. `at` is None unless the subject has another story by now."""
+    """`subject` is written as a user types it. `at` is None unless the subject has another chain by now."""
 
     subject: str
     at: float | None
@@ -38,7 +38,7 @@ def suggestions(evidence: Evidence) -> list[Suggestion]:
 
 def _suggestion(explainer: Explainer, question: Question, then: Answer) -> Suggestion:
     now = then if question.at is None else explainer.explain(question.subject)
-    told_now = {(step.time, step.rule) for step in now.steps}
-    if all((step.time, step.rule) in told_now for step in then.steps if not step.waits):
+    current = {(step.time, step.rule) for step in now.steps}
+    if all((step.time, step.rule) in current for step in then.steps if not step.waits):
         return Suggestion(as_typed(question.subject), None, now.headline)
     return Suggestion(as_typed(question.subject), question.at, then.headline)

@@ -56,8 +56,8 @@ def test_each_suggested_question_gets_the_suggested_answer(why):
 
 def test_a_time_counts_from_the_start_or_back_from_the_end(why):
     since = lost_node().strikes[0].since
-    assert "poweroff" not in why(f"node/worker-1 --at {since - 0.1:.3f}s")
-    assert "poweroff" in (during := why(f"node/worker-1 --at {since + 3:.3f}s"))
+    assert "lost power" not in why(f"node/worker-1 --at {since - 0.1:.3f}s")
+    assert "lost power" in (during := why(f"node/worker-1 --at {since + 3:.3f}s"))
     assert why(f"node/worker-1 --at {since + 3 - lost_node().meta.seconds:.3f}s") == during
 
 

@@ -77,7 +77,7 @@ def test_a_failed_condition_names_its_recorded_cause_and_no_harmless_fault():
     assert "because worker-1 lost power" in text.partition("Why: ")[2]
     assert "harmless" not in text
     old = said(without_reasons(lost_node()))
-    assert ("`poweroff worker-1`" in old, "Why: " in old) == (True, False)
+    assert ("`harmless`" in old, "Why: " in old) == (True, False)
 
 
 def test_an_outage_ends_with_the_chain_that_took_its_endpoint():
