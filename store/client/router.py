@@ -76,7 +76,7 @@ class Router:
         self.forwarder: Address = ""
         """The member through which a client of etcd would write. That loses a write which it forwards to a leader that
         has just died, so such a write is not sent again here either."""
-        self.failures = FailedRequests(rpc.host)
+        self.failures = FailedRequests(rpc)
         self._prefer = prefer
         self._rpc = rpc
         self._loop = asyncio.get_running_loop()

@@ -83,7 +83,7 @@ class Apiserver:
         self.ranges = ServiceRanges(IPv4Network(config.service_cidr), (config.first_node_port, config.last_node_port))
         if config.stacked and isinstance(store, StoreClient):
             store.router.forwarder = config.prefer
-        failures = store.router.failures if isinstance(store, StoreClient) else FailedRequests(host)
+        failures = store.router.failures if isinstance(store, StoreClient) else FailedRequests(self.rpc)
         self._monitor = MemberMonitor(store, config.prefer if config.stacked else "", timing, host.rng, failures)
         connection = StoreConnection(timing, self._monitor)
         storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection)

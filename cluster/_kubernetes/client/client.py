@@ -135,7 +135,7 @@ class Client:
         self.timeout = timeout
         self.user = user
         self.servers = ApiserverPool(apiservers)
-        self.failures = FailedRequests(rpc.host)
+        self.failures = FailedRequests(rpc)
         self.fence: Fence | None = None
         """Called right before each write: the reason why it must not be sent, or ""."""
         self._recorder: EventRecorder | None = None

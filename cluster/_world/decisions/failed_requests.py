@@ -6,7 +6,7 @@ the store, which waits for a majority.
 
 from __future__ import annotations
 
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, Protocol
 
 from cluster._base.errors import StatusError
 from cluster._world.decisions.values import Decision, Earlier, Silence, record
@@ -16,6 +16,12 @@ _SUBJECT = "leader:store"
 FAILING = Earlier("", _SUBJECT, "requests-fail")
 
 Symptom = Literal["silent", "refusing", "leaderless", "storeless"]
+
+
+class Caller(Protocol):
+    """An `Rpc`, which lies in a higher layer."""
+
+    host: Host
 
 
 class _Failure(NamedTuple):
@@ -35,8 +41,8 @@ def symptom_of(error: StatusError) -> Symptom:
 class FailedRequests:
     """Notes each symptom of each server once, however often a request is repeated, until one is served again."""
 
-    def __init__(self, host: Host) -> None:
-        self._host = host
+    def __init__(self, caller: Caller) -> None:
+        self._caller = caller
         self._failures: dict[Address, _Failure] = {}
         self._noted: set[tuple[Address, Symptom]] = set()
         self.is_failing = False
@@ -45,14 +51,15 @@ class FailedRequests:
         """The request of this `kind` was sent `seconds` ago."""
         if (server, symptom) in self._noted:
             return
-        now = self._host.clock.monotonic()
+        now = self._caller.host.clock.monotonic()
         self.is_failing = True
         self._noted.add((server, symptom))
         self._failures[server] = _Failure(symptom, kind, now - seconds)
         failures = sorted(self._failures.items())
         symptoms = {name: failure.symptom for name, failure in failures}
         silences = tuple(Silence(name, f"{failure.kind}*", round(now - failure.since, 3)) for name, failure in failures)
-        record(self._host, Decision(_SUBJECT, FAILING.rule, {"servers": symptoms}, silences, waits=True))
+        wait = Decision(_SUBJECT, FAILING.rule, {"servers": symptoms}, silences, waits=True)
+        record(self._caller.host, wait)
 
     def served(self, server: Address) -> None:
         if not self.is_failing:
@@ -60,4 +67,4 @@ class FailedRequests:
         self.is_failing = False
         self._noted.clear()
         self._failures.clear()
-        record(self._host, Decision(_SUBJECT, "requests-served", {"server": server}, (FAILING,)))
+        record(self._caller.host, Decision(_SUBJECT, "requests-served", {"server": server}, (FAILING,)))

@@ -31,7 +31,7 @@ def _seconds(facts: Facts) -> str:
 
 
 def _timeout(facts: Facts) -> str:
-    return f"heard nothing from the leader {facts['leader']} for {_seconds(facts)}, and called an election"
+    return f"got no heartbeat from the leader {facts['leader']} for {_seconds(facts)}, and called an election"
 
 
 def _no_majority(facts: Facts) -> str:
@@ -76,7 +76,7 @@ def _truncate(facts: Facts) -> str:
 
 
 def _lost_quorum(facts: Facts) -> str:
-    return f"heard nothing from {_listed(facts['silent'])} for {_seconds(facts)}, and stepped down"
+    return f"got no answer from {_listed(facts['silent'])} for {_seconds(facts)}, and stepped down"
 
 
 def _no_commit(facts: Facts) -> str:
@@ -120,7 +120,7 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "raft-no-leader": "knows no leader, and waits for one to be elected",
     "raft-no-majority": _no_majority,
     "raft-pre-vote": _pre_vote,
-    "raft-pre-vote-granted": "told {candidate} in a pre-vote that it would vote for it in term {term}",
+    "raft-pre-vote-granted": "gave {candidate} its pre-vote for term {term}",
     "raft-term": _term,
     "raft-vote": "voted for {candidate} in term {term}, whose log was as up to date as its own",
     "raft-vote-refused": _vote_refused,

@@ -68,7 +68,7 @@ def test_a_cut_off_leader_stalls_steps_down_waits_once_and_loses_its_entries(net
     assert term_starts(old) == [(1, 1), (2, 2)]
 
 
-def test_the_commit_that_ends_a_stall_names_who_acknowledged(network):
+def test_the_commit_that_ends_a_stall_names_the_members_that_acknowledged(network):
     network.members["b"].held = network.members["c"].held = True
     network.propose(b"x")
     network.run(5)
@@ -109,7 +109,7 @@ def test_a_refusal_is_noted_once_with_its_reason(messages, words):
     assert sentence(only(node, "raft-vote-refused")) == f"gave b no {words}"
 
 
-def test_a_candidate_names_those_who_refuse():
+def test_a_candidate_names_the_voters_that_refuse():
     node = member(Stored(HardState(2), entries=log(1, 2)))
     node.tick(10.0)
     node.step(PreVoteReply("b", "a", 2, False, 2), 10.0)
