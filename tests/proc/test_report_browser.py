@@ -15,8 +15,11 @@ from cluster._experiments.history.record import NEVER, Failure, Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.compare import compare
 from cluster._experiments.report.page import Limits, render_report
+from cluster._experiments.why.explainer import Explainer
+from cluster._experiments.why.loading import evidence_of_run
 from cluster._world.journal import JOURNAL_SPOOLING, Record
 from tests.cluster.experiments.report.runs import cluster_run, store_run, verdict
+from tests.cluster.experiments.report.test_chains import MARKUP, run_with_markup
 from tests.cluster.experiments.report.test_overview import many_services
 from tests.cluster.experiments.report.test_page import evil_finding, evil_run
 from tests.proc.browser import Browser, chromium
@@ -256,7 +259,7 @@ def test_the_details_of_a_vote_have_its_term_its_answer_and_its_body(browser: Br
     assert "<b>text</b>" in text
 
 
-def test_a_click_on_a_pods_revision_shows_the_messages_that_made_it(browser: Browser, pages: Path) -> None:
+def test_a_click_on_a_pods_revision_shows_the_request_that_made_it(browser: Browser, pages: Path) -> None:
     browser.open(pages / "cluster.html", READY)
     *_, write = (r[5] for r in cluster_run().records if r[4] == "write" and r[5]["verb"] == "bind")  # a lone one
     show(browser, "#object-pick")
@@ -267,42 +270,15 @@ def test_a_click_on_a_pods_revision_shows_the_messages_that_made_it(browser: Bro
     assert len(revisions) >= 4
     browser.ask(f"document.querySelectorAll('#object-revisions button')[{place}].click()")
     browser.settle()
-    steps = browser.ask("[...document.querySelectorAll('#spacetime-chosen .chain li')].map((li) => li.innerText)")
+    steps = browser.ask("[...document.querySelectorAll('#spacetime-chosen .requests li')].map((li) => li.innerText)")
     kinds = [next(word for word in step.split() if "." in word and word[0].isalpha()) for step in steps]
-    assert kinds[0] == "pod.bind"
-    assert kinds.index("pod.bind") < kinds.index("raft.append") < kinds.index("raft.append-reply")
-    assert kinds.index("raft.append-reply") < kinds.index("pod.bind.reply")
-    assert any(kind.startswith("store.") and kind.endswith(".reply") for kind in kinds)
-    assert any("to the apiserver" in step for step in steps)
-    kubelet = [step for step in steps if "to kubelet-" in step]
-    assert len(kubelet) == 1  # the one on whose node it is
+    assert kinds == ["pod.bind", "pod.bind.reply"]
     start, end = window(browser)
     assert end - start < 0.1
-    assert browser.ask("capstan.SpaceTime.chain.messages.size") == len(steps)
-    browser.ask("document.querySelectorAll('#spacetime-chosen .chain button')[1].click()")
+    assert browser.ask("capstan.SpaceTime.highlighted.length") == len(steps)
+    browser.ask("document.querySelectorAll('#spacetime-chosen .requests button')[1].click()")
     browser.settle()
     assert "request:" not in browser.ask("document.querySelector('#spacetime-chosen strong').innerText")
-
-
-def test_revisions_at_the_same_time_have_watch_events_of_their_own(browser: Browser, tmp_path: Path) -> None:
-    records: list[Record] = []
-    for number in range(3):
-        bind = {"kind": "Pod", "key": f"default/pod-{number}", "revision": 5 + number, "verb": "bind"}
-        for event in (
-            ("write", bind),
-            ("cached", {"revision": 5 + number}),
-            ("send", "pod.watch.item", f"kubelet-{number}", 10 + number, 9, 100),
-        ):
-            records.append((1.0, len(records) + 1, "apiserver-0", 1, *event))
-    run = replace(cluster_run(), records=tuple(records), strikes=(), events=())
-    (tmp_path / "page.html").write_text(render_report(run, verdict()))
-    browser.open(tmp_path / "page.html", READY)
-    receivers = browser.ask("""(() => {
-        const { Causes, head } = capstan;
-        const receiver = (step) => head.hostNames[Causes.m.dst[step.message]];
-        return head.writes.map((write) => Causes.ofWrite(write).steps.map(receiver));
-    })()""")
-    assert receivers == [["kubelet-0"], ["kubelet-1"], ["kubelet-2"]]
 
 
 def test_an_objects_own_messages_can_be_filtered(browser: Browser, pages: Path) -> None:
@@ -313,7 +289,8 @@ def test_an_objects_own_messages_can_be_filtered(browser: Browser, pages: Path) 
     browser.ask("document.querySelector('#object-only').click()")
     browser.type("#object-pick", f"Pod {write['key']}")
     show(browser, "#spacetime-canvas")
-    assert 10 < in_view(browser) < whole / 20
+    writes = [r for r in cluster_run().records if r[4] == "write" and r[5]["key"] == write["key"]]
+    assert in_view(browser) == 2 * len(writes) < whole
 
 
 def test_an_operation_leads_to_its_messages(browser: Browser, pages: Path) -> None:
@@ -328,8 +305,84 @@ def test_an_operation_leads_to_its_messages(browser: Browser, pages: Path) -> No
     assert "write of r" in browser.ask("document.querySelector('#operations-chosen').innerText")
     browser.click_on("#operations-chosen button")
     text = browser.ask("document.querySelector('#spacetime-chosen').innerText")
-    assert "request of the client" in text
-    assert "a follower has synced it to disk" in text
+    assert "store.put\n" in text
+    assert "store.put.reply" in text
+
+
+def text_of(browser: Browser, selector: str) -> str:
+    return str(browser.ask(f"document.querySelector('{selector}').innerText"))
+
+
+def steps_in_panel(browser: Browser) -> list[str]:
+    return list(browser.ask("[...document.querySelectorAll('#chain-panel .chain-text')].map((s) => s.textContent)"))
+
+
+def test_a_pods_chain_is_stepped_through_by_keys_and_narrows_the_diagram(browser: Browser, pages: Path) -> None:
+    run = cluster_run()
+    explainer = Explainer(evidence_of_run(run))
+    pod = next(each.subject for each in explainer.reactions() if each.kind == "replaced pod")
+    steps = explainer.explain(pod).steps
+    browser.open(pages / "cluster.html", READY)
+    slide(browser, 1.0)
+    browser.click_on(f'[data-why="{pod}"]')
+    assert steps_in_panel(browser) == [step.text for step in steps]
+    for key, number in (("ArrowDown", 0), ("ArrowUp", 0), ("End", -1), ("ArrowLeft", -2)):
+        browser.key(key)
+        assert text_of(browser, "#chain-panel [aria-current] .chain-text") == steps[number].text
+        assert browser.ask("capstan.View.cursor") == pytest.approx(steps[number].time)
+    browser.settle()
+    assert text_of(browser, ".map-machine.acts b") == run.meta.machines[steps[-2].host]
+
+    browser.click_on("#chain-panel .chain-action:nth-last-child(2)")
+    lanes = "capstan.SpaceTime.lanes().map((n) => capstan.head.hostNames[n])"
+    named = {host for step in steps for host in (step.host, *step.peers)} - {"you"}
+    assert {host for host in browser.ask(lanes) if not host.startswith("apiserver")} == named
+    kinds = browser.ask("""(() => {
+        const { SpaceTime, head } = capstan, found = [];
+        SpaceTime.each((i) => found.push(head.kinds[SpaceTime.m.kind[i]]));
+        return found;
+    })()""")
+    assert "lease.renew" in kinds
+    assert [kinds.count(kind) for kind in ("pod.delete", "pod.create", "pod.bind", "raft.append")] == [1, 1, 1, 0]
+    browser.key("Escape")
+    assert browser.ask("document.querySelector('#chain-panel').hidden")
+    assert "store-0" in browser.ask(lanes)
+
+
+def test_a_node_is_explained_as_it_was_at_the_time_of_the_slider(browser: Browser, pages: Path) -> None:
+    run = cluster_run()
+    explainer, outage = Explainer(evidence_of_run(run)), run.strikes[0]
+    node = outage.targets[0]
+    browser.open(pages / "cluster.html", READY)
+    for time in (outage.since - 0.5, outage.since + 1, outage.since + 5, run.meta.seconds):
+        slide(browser, time / run.meta.seconds)
+        browser.click_on(f".map-machine[data-name={node}]")
+        assert text_of(browser, "#chain-panel .chain-headline") == explainer.explain(f"node/{node}", time).headline
+
+
+def test_the_leader_and_a_failed_operation_have_chains(browser: Browser, pages: Path) -> None:
+    run = store_run()
+    explainer = Explainer(evidence_of_run(run))
+    browser.open(pages / "store.html", READY)
+    slide(browser, 1.0)
+    browser.click_on(".map-machine.is-leader")
+    assert steps_in_panel(browser) == [step.text for step in explainer.explain("leader:store").steps]
+    failed = next(number for number, operation in enumerate(run.operations) if operation.outcome != "ok")
+    browser.ask(f"capstan.Operations.choose(capstan.Operations.table.number.indexOf({failed}))")
+    assert steps_in_panel(browser) == [step.text for step in explainer.explain(f"op/{failed}").steps]
+    assert text_of(browser, ".chain-command") == f"capstan why op/{failed} --run DIR"
+
+
+def test_a_chain_stays_text_and_one_that_is_left_out_has_a_command(browser: Browser, tmp_path: Path) -> None:
+    (tmp_path / "p.html").write_text(render_report(run_with_markup(), verdict(), Limits(chains=0)))
+    browser.open(tmp_path / "p.html", READY)
+    assert MARKUP in text_of(browser, "#chain-main")
+    assert browser.ask("document.querySelector('img') === null")
+    browser.ask("capstan.View.point(2)")
+    browser.settle()
+    browser.click_on('[data-why="leader:store"]')
+    assert "leaves out the chain" in text_of(browser, "#chain-panel")
+    assert text_of(browser, ".chain-command") == "capstan why leader:store --run DIR --at 2s"
 
 
 def state(browser: Browser) -> list[dict[str, Any]]:
@@ -454,8 +507,8 @@ def test_three_hundred_thousand_records_open_and_can_be_moved_through(browser: B
     assert 0 < in_view(browser) < 5000
     assert browser.ask("capstan.SpaceTime.arrows")
     write = browser.ask("capstan.head.writes.findLast((w) => w[5] === 'bind')")
-    steps = browser.ask("capstan.Causes.ofWrite(capstan.head.writes.findLast((w) => w[5] === 'bind')).steps.length")
-    assert steps > 10, write
+    steps = browser.ask("capstan.Requests.ofWrite(capstan.head.writes.findLast((w) => w[5] === 'bind')).length")
+    assert steps == 2, write
 
 
 def test_a_period_without_its_messages_does_not_look_silent(

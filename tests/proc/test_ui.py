@@ -177,6 +177,7 @@ def test_cut_the_leader_off_and_leave_with_a_scenario(tab, ui):
     tab.press(".replay")
     tab.sees(".headline", "goes on differently")
     tab.press("[data-name=worker-0]")
+    tab.sees("#why .chain-command", "why node/worker-0 --run")
     tab.type("dialog .lasting", "5s")
     tab.press("#poweroff")
     tab.sees("#futures", "The same until")
@@ -249,6 +250,7 @@ def test_a_service_is_asked_by_real_requests_and_by_the_scenario_that_is_kept(ta
         tab.sees(f"{row} .answers", answer)
     tab.sees(".headline.tone-unknown", "Service wrong needs attention: 1 of 1 endpoints ready; connection refused")
     tab.press("[data-name=worker-0]")
+    tab.sees("#why .chain-command", "why node/worker-0 --run")
     tab.type("dialog .lasting", "5s")
     tab.press("#poweroff")
     tab.sees("#notice", "power off worker-0")
@@ -398,6 +400,26 @@ def test_a_fault_that_is_clicked_on_a_pod_shows_beside_it(tab, ui):
     assert ui.broken() == []
 
 
+def test_a_click_on_the_leader_shows_its_chain_and_the_keys_travel_through_it(tab, ui):
+    tab.sees("#cut-leader")
+    tab.type(".lasting", "1h")
+    tab.press("#cut-leader")
+    tab.press(".map-machine.is-leader.side-ok")
+    ((machine, *_),) = ui.broken()
+    tab.sees("#why .is-origin", machine)
+    tab.sees("#why .chain-command", "why leader:store")
+    tab.press("#why .chain-next")
+    tab.sees("#followed", "Step 1 of")
+    tab.until("document.activeElement.matches('#followed [aria-current]')")
+    tab.key("End")
+    tab.sees("#followed [aria-current]", "became leader")
+    tab.sees(".map-machine.acts")
+    tab.sees("#now", "Back to now")
+    tab.key("Escape")
+    tab.sees("#now", "Live")
+    assert "worker-0" in ui.ask("why", id="node/wroker-0")["error"]
+
+
 def test_a_round_of_the_gym_is_played_on_the_page_which_shows_only_symptoms(tab, ui):
     home, status = ui.shell.home, ui.control("status")
     (home / gym.LOCK).touch()
@@ -409,6 +431,10 @@ def test_a_round_of_the_gym_is_played_on_the_page_which_shows_only_symptoms(tab,
         tab.sees(".headline.tone-unknown", "store-1 does not answer")
         tab.sees("#sides .side.tone-unknown", "Majority: 2 of 3")
         tab.sees("#store", "silentnot known")
+        assert "hidden during a round" in ui.ask("why", id="leader:store")["error"]
+        tab.press("#why-leader")
+        tab.sees("#why", "finding the cause is your task")
+        tab.press("dialog .tight button")
         tab.press("#gym-hint")
         tab.sees("#gym .hint", "The store has had an election")
         state = ui.ask("moment", time=ui.control("ping")["time"])["result"]["state"]

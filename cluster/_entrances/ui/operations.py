@@ -27,6 +27,7 @@ from cluster._entrances.ui.live import Live
 from cluster._entrances.ui.offers import offers
 from cluster._entrances.ui.runs import Runs, catalogue, recording
 from cluster._entrances.ui.survival import fault_choices
+from cluster._entrances.ui.why import chain_in_cluster, chain_in_run
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
 from cluster._world.message_filter import MessageFilter
@@ -55,6 +56,8 @@ class Body:
     ends: tuple[str, ...] = ()
     """Those of a link. They are machines, or else `clusters` of a federation."""
     clusters: bool = False
+    at: float | None = None
+    """The moment that a question is about, unless it is the present."""
 
 
 Operation = Callable[[Body], Awaitable[Any]]
@@ -78,6 +81,7 @@ class Operations:
             "survive-faults": self._survive_faults,
             "gym-words": self._gym_words,
             "messages": self._messages,
+            "why": self._why,
             "manifest": self._manifest,
             "log": lambda body: self.live(body.cluster).log(body.id, body.name, body.member),
         }
@@ -148,6 +152,15 @@ class Operations:
 
     async def _known_checks(self, body: Body) -> dict[str, str]:
         return {name: check.doc for name, check in sorted(CHECKS.items())}
+
+    async def _why(self, body: Body) -> dict[str, Any]:
+        """Returns the chain of causes of the subject `id`."""
+        if body.run:
+            run = self.runs.finished(body.run).folder
+            return await asyncio.to_thread(chain_in_run, run, body.member, body.id, body.at)
+        live = self.live(body.cluster)
+        name = body.member if body.member in live.picture.parts else live.name
+        return await asyncio.to_thread(chain_in_cluster, name, body.id, body.at)
 
     async def _manifest(self, body: Body) -> dict[str, str]:
         return {"text": self.live(body.cluster).manifest(body.id, body.member)}

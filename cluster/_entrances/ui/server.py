@@ -32,7 +32,7 @@ FRAME = 1 / 30
 MAX_BODY = 1 << 20
 TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 OWN, REPORT = Path(__file__).with_name("assets"), Path(__file__).parents[2] / "_experiments" / "report" / "assets"
-SHARED = ("theme.css", "map.css", "map.js", "log_cells.css", "log_cells.js")
+SHARED = ("theme.css", "map.css", "map.js", "log_cells.css", "log_cells.js", "chain.css", "chain.js")
 
 
 class Server:

@@ -18,13 +18,15 @@ from cluster._experiments.report.page_data import text_of
 class Limits:
     """The largest number of operations, of nodes in a cycle, of rows (`lanes`) for objects, and of table rows.
 
-    The page of a long simulated run draws at most so many `messages`."""
+    The page of a long simulated run draws at most so many `messages`, and any page has at most so many `chains` of
+    causes besides the main one."""
 
     operations: int = 40
     nodes: int = 16
     lanes: int = 12
     rows: int = 40
     messages: int = 200_000
+    chains: int = 400
 
 
 @dataclass(slots=True)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import astuple, replace
+from dataclasses import asdict, astuple, replace
 from itertools import chain
 from operator import add
 from typing import Any
@@ -36,6 +36,7 @@ from cluster._experiments.report import (
 )
 from cluster._experiments.report import fault_bands as faults
 from cluster._experiments.report import federation as federation_parts
+from cluster._experiments.report.chains import chains_of
 from cluster._experiments.report.counterexample import Limits
 from cluster._experiments.report.excerpt import excerpt_of, without_routine
 from cluster._experiments.report.explanation import Section, explain, violation_times
@@ -47,6 +48,7 @@ __all__ = ["Limits", "render_report"]
 
 SECTIONS = (
     ("verdict", "Verdict"),
+    ("chain", "Causes"),
     ("why", "Why"),
     ("checks", "Checks"),
     ("counterexample", "Counter-examples"),
@@ -110,12 +112,15 @@ def report_in_pieces(
     federation = federation_parts.history_of(run) if run.members else None
     if federation:
         header["federation"] = federation.data()
+    chains = chains_of(run, verdict, limits.chains)
+    header["chains"] = asdict(chains)
     data = column_codec.pack_in_pieces(header, tables)
     del header, tables
     values: dict[str, Any] = {
         **_verdict_and_facts(run, verdict),
         "overview": overview,
         "federation": federation,
+        "chains": chains,
         "explanation": explanation,
         "kept_logs": len(run.logs),
         "drawn": drawn,
@@ -182,6 +187,7 @@ def _sections(run: Run, values: Mapping[str, Any]) -> dict[str, str]:
     """Returns the names of the sections that have something to show and are not folded away, by id."""
     of_control_plane = {"messages": values["sent"], "raft": values["members"], "spacetime": values["hosts"]}
     content = {
+        "chain": values["chains"].main or values["chains"].others,
         "why": values["explanation"],
         "checks": values["judged"] or values["moments"],
         "counterexample": values["drawn"],

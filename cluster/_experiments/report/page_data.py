@@ -16,6 +16,7 @@ from typing import Any
 from cluster._base.cluster_names import HUB, cluster_of
 from cluster._base.errors import REASONS
 from cluster._experiments.checkers.kubernetes.containers import container_runs
+from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import NEVER, Operation
 from cluster._experiments.history.run import ObjectEvent, Run
 from cluster._experiments.report.availability import operation_label
@@ -315,6 +316,7 @@ def build_page_data(
     }
     times = (o.start if o.end == NEVER else o.end for o in run.operations)
     header["operations"]["stopped"] = micros(max([meta.phases.get("timeline", (0, meta.seconds))[1], *times]))
+    header["operations"]["clusters"] = [cluster_of_client(run, str(name)) for name in header["operations"]["clients"]]
     return header, tables
 
 
@@ -329,7 +331,6 @@ def _host(host: HostTimeline) -> dict[str, Any]:
         "logs": host.logs,
         "logTerms": host.log_terms,
         "offices": host.elections,
-        "cached": host.cached,
         "notes": [[time, event, text_of(data)] for time, event, data in host.notes],
     }
 

@@ -27,7 +27,7 @@ SCRIPTS = (
     "charts.js",
     "log_cells.js",
     "raft.js",
-    "causes.js",
+    "requests.js",
     "spacetime.js",
     "details.js",
     "state.js",
@@ -36,6 +36,9 @@ SCRIPTS = (
     "map.js",
     "network.js",
     "player.js",
+    "chain.js",
+    "chain_diagram.js",
+    "chains.js",
     "main.js",
 )
 """In this order in the page; they share one scope."""
@@ -64,7 +67,8 @@ def script(*names: str) -> Markup:
 
 @cache
 def style() -> Markup:
-    return Markup("\n".join((plotter()[1], *map(asset, ("theme.css", "page.css", "map.css", "log_cells.css")))))
+    own = ("theme.css", "page.css", "map.css", "log_cells.css", "chain.css")
+    return Markup("\n".join((plotter()[1], *map(asset, own))))
 
 
 @cache

@@ -17,7 +17,7 @@ _MERMAID_SYNTAX = re.compile(r"[^\w ,.'()/=-]")
 
 def as_text(answer: Answer) -> str:
     """Returns at most `MAX_LINES` lines. Times count from the first step."""
-    shown = _most_telling(answer.steps)
+    shown = most_telling(answer.steps)
     times = [_elapsed(step, answer) for step in shown]
     hosts = [_one_line(step.host) for step in shown]
     time_width = max([6, *map(len, times)])
@@ -50,7 +50,7 @@ def as_mermaid(answer: Answer) -> str:
     return "\n    ".join(["sequenceDiagram", *lines])
 
 
-def _most_telling(steps: Sequence[Step]) -> Sequence[Step]:
+def most_telling(steps: Sequence[Step]) -> Sequence[Step]:
     """Of too many steps, keeps the last one, what the user did, and then those nearest to either end."""
     if len(steps) < MAX_LINES:
         return steps

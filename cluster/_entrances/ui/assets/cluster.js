@@ -2,9 +2,10 @@
 
 import { Gym } from "./gym.js";
 import { act, all, isMember, mayChange, model, now, shown, showsFederation, span, travel, whole } from "./model.js";
-import { Card, Filter, Memo, Strike, Table, clock, empty, html, matches, name, sign } from "./parts.js";
+import { Card, Filter, Memo, Strike, Table, choose, clock, empty, html, matches, name, sign } from "./parts.js";
 import { Services } from "./services.js";
 import { Census, LiveMap } from "./topology.js";
+import { FollowedChain } from "./why.js";
 
 const OUTCOMES = { answered: "ok", stale: "unknown", refused: "fail", "no answer": "fail" };
 const MOST_EVENTS = 60;
@@ -17,7 +18,9 @@ function Store() {
   const newest = Math.max(0, ...members.map(([, member]) => member.commit));
   const movable = shown().cluster?.engine === "raft" && !shown().labs?.["store-0"];
   const drawLogs = (element) => element && LogCells.draw(element, [members.map(([id, member]) => ({ ...member, name: id }))]);
-  return html`<${Card} id="store" title="Members of the store">
+  const why = shown().cluster?.engine !== "eventual" && html`
+    <button id="why-leader" class="quiet" onClick=${choose({ leader: "store" })}>${shown().headline?.leader ? "Why this leader?" : "Why no leader?"}</button>`;
+  return html`<${Card} id="store" title="Members of the store" tools=${why}>
     <${Table} label="Members of the store" columns=${["Member", "Role", "Term", "Log", "Commit", "Behind", "Lead"]}>
       ${members.map(([id, { role, term, last, commit, lags }]) => html`<tr key=${id}>
         <th scope="row" class="nowrap">${id}</th><td><span class="tag tag-${role}">${role}</span></td>
@@ -122,5 +125,5 @@ export const Cluster = () => html`<div class="columns overview">
       tools=${html`<span class="muted">Numbers: messages a second. Gold: elected.${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
     <${Store} /><${LastCut} />
   </div>
-  <div class="stack"><${Gym} /><${Services} /><${Sides} /><${Faults} /><${Labs} /><${Events} /></div>
+  <div class="stack"><${FollowedChain} /><${Gym} /><${Services} /><${Sides} /><${Faults} /><${Labs} /><${Events} /></div>
 </div>`;

@@ -7,6 +7,7 @@ import { Messages } from "./messages.js";
 import { Asked, Lasting, Strike, Text, clock, empty, html, name, showLog, sign } from "./parts.js";
 import { SurviveActions } from "./survive.js";
 import { Processes, link, machines } from "./topology.js";
+import { Why, subjectsOf } from "./why.js";
 import { scaling } from "./workloads.js";
 
 const Choice = ({ title, children, ...rest }) => html`<${Strike} class="choice" ...${rest}><b>${title}</b><small>${children}</small><//>`;
@@ -138,12 +139,16 @@ export class Dialog extends Component {
     const close = () => update({ chosen: null });
     const [subject, Body] = chosen?.a ? [`${chosen.a} and ${chosen.b}`, LinkActions] : chosen?.machine ? [chosen.machine, MachineActions]
       : chosen?.cluster ? [`Cluster ${chosen.cluster}`, ClusterActions] : chosen?.object ? [chosen.object, ObjectActions]
-      : chosen?.survive ? ["Does your application survive?", SurviveActions] : ["Apply a file", Apply];
+      : chosen?.leader ? [`The leader of the ${chosen.leader}`, null] : chosen?.survive ? ["Does your application survive?", SurviveActions] : ["Apply a file", Apply];
     const inside = whole().federation && !chosen?.cluster && !chosen?.clusters && ((chosen?.inside ?? model.inside) || "hub");
     const title = inside ? `${subject} in ${titleOf(inside)}` : subject;
-    return html`<dialog aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`
+    const subjects = chosen ? subjectsOf(chosen) : [];
+    return html`<dialog class=${subjects.length ? "with-why" : ""} aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`
       <div class="stack"><div class="row tight"><h2>${name(title)}</h2><button class="quiet" onClick=${close}>Close</button></div>
-        ${caution() && html`<p class="side tone-unknown">${caution()}</p>`}<${Body} ...${chosen} /></div>`}
+        <div class="halves">
+          ${Body && html`<div class="stack">${caution() && html`<p class="side tone-unknown">${caution()}</p>`}<${Body} ...${chosen} /></div>`}
+          ${subjects.length > 0 && html`<${Why} chosen=${chosen} subjects=${subjects} />`}
+        </div></div>`}
     </dialog>`;
   }
 }

@@ -8,6 +8,7 @@ export const model = {
   cluster: "", // as the address names it: without a name it is the one for which the command was started
   inside: "", // the one cluster of a federation that the views show: "hub" or a member
   chosen: null, // what the dialog is about; `inside` in it names the cluster of a machine or an object
+  followed: null, // the chain of causes that the user steps through (why.js)
   lasting: "30s",
   notice: null,
   lost: "",
@@ -139,7 +140,7 @@ export async function travel(time, run = model.past?.run) {
 
 export function toPresent() {
   wanted = null;
-  update({ past: null, playing: false, awaited: "" });
+  update({ past: null, followed: null, playing: false, awaited: "" });
 }
 
 function insertSorted(keys, key) {

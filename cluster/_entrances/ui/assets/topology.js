@@ -3,6 +3,7 @@
 import { Component } from "./preact.min.js";
 import { all, byName, model, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
+import { actingHost } from "./why.js";
 
 const MOST_LINKS = 100;
 const FEW_MACHINES = 8;
@@ -103,7 +104,8 @@ export class LiveMap extends Component {
   componentDidUpdate() {
     const known = machines();
     const zones = [...new Set(known.map((one) => one.zone).filter(Boolean))].sort(byName);
-    const drawn = some(known).map((one) => ({ ...one, shade: zones.indexOf(one.zone) % SHADES }));
+    const acting = shown()[`host/${actingHost()}`]?.machine;
+    const drawn = some(known).map((one) => ({ ...one, acts: one.name === acting, shade: zones.indexOf(one.zone) % SHADES }));
     const needed = (one) => drawn.length <= FEW_MACHINES || one.rate || one.forth || one.back || one.b.startsWith("master");
     const links = linksOf(drawn).filter(needed).map(labelled);
     drawn.sort((one, other) => byName(one.zone || "", other.zone || "")); // the nodes of a zone stand together

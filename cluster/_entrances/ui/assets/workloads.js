@@ -5,6 +5,7 @@ import { Gym } from "./gym.js";
 import { all, byName, isMember, mayStrike, model, shown, update, whole } from "./model.js";
 import { Card, Filter, Memo, Strike, choose, empty, html, matches, name, showLog, sign } from "./parts.js";
 import { Services, isSystem } from "./services.js";
+import { FollowedChain } from "./why.js";
 
 const isHub = () => Boolean(whole().federation) && !isMember();
 
@@ -94,4 +95,4 @@ function Tree() {
 }
 
 export const Workloads = () => html`<div class="columns"><div class="stack">${!isHub() && html`<${Nodes} />`}<${Tree} /></div>
-  <div class="stack"><${Gym} /><${Faults} /><${Services} /><${Events} /></div></div>`;
+  <div class="stack"><${FollowedChain} /><${Gym} /><${Faults} /><${Services} /><${Events} /></div></div>`;

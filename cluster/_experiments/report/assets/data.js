@@ -14,6 +14,12 @@ function el(tag, props, ...children) {
   return node;
 }
 
+// A button that is replaced loses the focus, and a click that has begun on it.
+function replaceIfChanged(parent, children) {
+  const same = children.length === parent.children.length && children.every((child, n) => child.isEqualNode(parent.children[n]));
+  if (!same) parent.replaceChildren(...children);
+}
+
 function append(lists, key, value) {
   if (lists.has(key)) lists.get(key).push(value);
   else lists.set(key, [value]);

@@ -1,11 +1,13 @@
-// Texts of the space-time diagram: tooltips, the selected message, and the chain of messages that led to a write.
+// Texts of the space-time diagram: tooltips, the selected message, and the requests of a write or an operation.
 
 Object.assign(SpaceTime, {
   hit(x, y) {
     const band = Bands.at(this.panel, x, y);
     if (band) return band;
+    const step = ChainDiagram.stepAt(x, y);
+    if (step) return [`Step ${step.number + 1}: ${step.host}`, step.text];
     const mark = this.mark(x, y);
-    if (mark) return [mark[2], seconds(mark[0], 0.01), mark[3] ? "Click to see the messages that led to it." : ""].filter(Boolean);
+    if (mark) return [mark[2], seconds(mark[0], 0.01), mark[3] ? "Click to see its request." : ""].filter(Boolean);
     if (!this.arrows) return this.crowd(x, y);
     const i = this.nearest(x, y);
     return i < 0 ? null : this.words(i);
@@ -21,6 +23,7 @@ Object.assign(SpaceTime, {
   },
 
   mark(x, y) {
+    if (ChainDiagram.hosts) return null;
     for (const n of this.lanes()) {
       if (Math.abs(this.y(this.panel, n) - y) > 7) continue;
       const list = this.marks.get(this.head.hostNames[n]) || [];
@@ -44,12 +47,17 @@ Object.assign(SpaceTime, {
       const away = Math.hypot(x - x1 - share * (x2 - x1), y - y1 - share * (y2 - y1));
       if (away < least) [best, least] = [i, away];
     };
-    if (this.chain) for (const i of this.chain.messages) look(i);
+    if (this.highlighted) for (const i of this.highlighted) look(i);
     if (best < 0) this.each(look);
     return best;
   },
 
   click(x, y) {
+    const step = ChainDiagram.stepAt(x, y);
+    if (step) {
+      Chains.view.go(step.number);
+      return true;
+    }
     const mark = this.mark(x, y);
     if (mark && mark[3]) {
       Objects.show(mark[3]);
@@ -72,7 +80,7 @@ Object.assign(SpaceTime, {
 
   unselect() {
     this.chosen = -1;
-    this.chain = null;
+    this.highlighted = null;
     $("spacetime-chosen").hidden = true;
     View.touch();
   },
@@ -115,14 +123,14 @@ Object.assign(SpaceTime, {
   },
 
   choose(i) {
-    Causes.index();
+    Requests.index();
     this.chosen = i;
     const [first, ...rest] = this.words(i);
     const box = $("spacetime-chosen");
     const link = (other, text) =>
       el("button", { type: "button", class: "link", onclick: () => this.visit(other) }, `${text} ${this.words(other)[0]}`);
-    const request = Causes.requestOf(i);
-    const answers = Causes.answers.get(i) || [];
+    const request = Requests.requestOf(i);
+    const answers = Requests.answers.get(i) || [];
     box.replaceChildren(
       el("strong", {}, first),
       ...rest.map((line) => el("div", {}, line)),
@@ -142,42 +150,43 @@ Object.assign(SpaceTime, {
     this.choose(i);
   },
 
-  // Highlights a chain, zooms to it and lists its messages. `scroll`: also scrolls to the diagram.
-  showChain(chain, title, scroll) {
+  // Highlights requests and their answers, zooms to them and lists them. `scroll`: also scrolls to the diagram.
+  showRequests(messages, title, scroll) {
     const { m, head } = this;
-    this.chain = chain;
+    ChainDiagram.widen();
+    this.highlighted = messages.length ? messages : null;
     this.chosen = -1;
     const box = $("spacetime-chosen");
-    const first = chain.steps.length ? m.sent[chain.steps[0].message] : 0;
-    const rows = chain.steps.map(({ message, why }) => {
-      const lost = m.fate[message] ? `, lost: ${this.fate(head.fates[m.fate[message]])}` : "";
-      return el("li", {}, el("button", { type: "button", class: "link", onclick: () => this.visit(message) },
-        el("span", { class: "when" }, `+${duration((m.sent[message] - first) / 1e6)}`),
-        ` ${head.hostNames[m.src[message]]} to ${head.hostNames[m.dst[message]]}: `, el("code", {}, head.kinds[m.kind[message]]),
-        el("span", { class: "why" }, ` ${why}${lost}`)));
-    });
+    const first = m.sent[messages[0]];
+    const rows = messages.slice(0, Requests.MOST).map((i) => el("li", {},
+      el("button", { type: "button", class: "link", onclick: () => this.visit(i) },
+        el("span", { class: "when" }, `+${duration((m.sent[i] - first) / 1e6)}`),
+        ` ${head.hostNames[m.src[i]]} to ${head.hostNames[m.dst[i]]}: `, el("code", {}, head.kinds[m.kind[i]]),
+        m.fate[i] ? `, lost: ${this.fate(head.fates[m.fate[i]])}` : "")));
     box.replaceChildren(
       el("strong", {}, title),
-      el("div", {}, chain.steps.length ? `${many(chain.steps.length, "message")}, the first sent at ${seconds(first / 1e6, 0.001)}:` : "None of its messages are in the journal."),
-      el("ol", { class: "chain" }, rows),
-      ...chain.notes.map((note) => el("div", { class: "note" }, note)),
+      el("div", {}, messages.length ? `${many(messages.length, "message")}, the first sent at ${seconds(first / 1e6, 0.001)}. The paler arrows show what else was sent meanwhile.` : "This page has no request for it."),
+      el("ol", { class: "requests" }, rows),
       el("button", { type: "button", onclick: () => this.unselect() }, "Close"),
     );
     box.hidden = false;
-    if (chain.steps.length) {
-      const ends = chain.steps.map(({ message }) => m.sent[message] + Math.max(0, m.took[message]));
-      const last = ends.reduce((a, b) => Math.max(a, b), first);
-      const room = Math.max((last - first) * 0.08, 200);
+    if (messages.length) {
+      const last = messages.reduce((latest, i) => Math.max(latest, m.sent[i] + Math.max(0, m.took[i])), first);
+      const room = Math.max((last - first) * 0.2, 200);
       View.set((first - room) / 1e6, (last + room) / 1e6);
       View.point(first / 1e6);
     }
-    if (scroll) $("control-plane")?.setAttribute("open", "");
-    if (scroll) $("spacetime").scrollIntoView({ behavior: "auto", block: "start" });
+    if (scroll) this.reveal();
     View.touch();
+  },
+
+  reveal() {
+    $("control-plane")?.setAttribute("open", "");
+    $("spacetime-legend").scrollIntoView({ behavior: "instant", block: "start" });
   },
 });
 
-// API objects: their revisions, and the messages that led to each.
+// API objects: their revisions, and the request for each.
 const Objects = {
   MOST: 300,
 
@@ -234,13 +243,13 @@ const Objects = {
   },
 
   show(write) {
-    SpaceTime.showChain(Causes.ofWrite(write), `${write[2]} ${write[3]}, revision ${write[4]}: ${write[5]} through ${write[1]}`, false);
+    SpaceTime.showRequests(Requests.ofWrite(write), `${write[2]} ${write[3]}, revision ${write[4]}: ${write[5]} through ${write[1]}`, false);
   },
 
   messagesOf(name) {
     const found = new Set();
     const entry = this.byName.get(name);
-    for (const write of entry ? entry.writes.slice(-200) : []) for (const i of Causes.ofWrite(write).messages) found.add(i);
+    for (const write of entry ? entry.writes.slice(-200) : []) for (const i of Requests.ofWrite(write)) found.add(i);
     return found;
   },
 };

@@ -10,7 +10,7 @@ async function begin() {
   const { head, tables } = await unpack($("data").textContent);
   View.begin(head.seconds);
   Bands.begin(head.bands);
-  Causes.begin(tables.messages, head);
+  Requests.begin(tables.messages, head);
   Raft.begin(head);
   State.begin(head);
   Crowd.begin();
@@ -22,6 +22,7 @@ async function begin() {
   Objects.begin(head);
   Network.begin(tables.messages, head);
   Player.begin();
+  Chains.begin(head);
   tools(head);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
     Theme.reset();
@@ -36,7 +37,7 @@ async function begin() {
   if (started > head.seconds / 4 && View.cursor > started) View.set(started - (head.seconds - started) / 20, head.seconds);
   status.hidden = true;
   $("player").hidden = !head.seconds;
-  window.capstan = { View, Overview, State, SpaceTime, Causes, Objects, Operations, Raft, Player, Network, Charts, Clusters, head, tables, took: performance.now() - began };
+  window.capstan = { View, Overview, State, SpaceTime, Requests, Chains, ChainDiagram, Objects, Operations, Raft, Player, Network, Charts, Clusters, head, tables, took: performance.now() - began };
   document.documentElement.dataset.ready = "yes";
 }
 

@@ -1,6 +1,6 @@
 // Machines as cards, with their links and messages on a canvas behind them. The report and the live page both use it.
 //
-// machine: {name, title, note, tone, role, term, lines: [text], processes: [{name, state, leads}], pods: [tone]}
+// machine: {name, title, note, tone, role, term, acts, lines: [text], processes: [{name, state, leads}], pods: [tone]}
 // link:    {a, b, forth, back, rate, label, title}    forth, back: "" or a fault's effect
 // dot:     {from, to, share, colour}
 
@@ -15,7 +15,8 @@ class ClusterMap {
   }
 
   // `choose`: called with {machine} or {a, b} on a click; without it nothing is a button.
-  constructor(canvas, choose) {
+  constructor(canvas, choose, { linkButtons = Boolean(choose) } = {}) {
+    this.linkButtons = linkButtons;
     this.canvas = canvas;
     this.frame = canvas.parentElement;
     this.choose = choose;
@@ -68,7 +69,7 @@ class ClusterMap {
       fill.call(this, node, value);
     };
     for (const machine of machines) put(machine.name, this.places.get(machine.name), machine, { machine: machine.name }, this.card);
-    for (const [n, place] of this.choose ? this.placeHandles(links).entries() : []) {
+    for (const [n, place] of this.linkButtons ? this.placeHandles(links).entries() : []) {
       const { a, b } = links[n];
       if (place) put(`${a} ${b}`, place, links[n], { a, b }, this.handle);
     }
@@ -149,6 +150,7 @@ class ClusterMap {
 
   card(node, machine) {
     node.className = `map-machine side-${machine.tone || "none"} is-${machine.role || "plain"}`;
+    node.classList.toggle("acts", Boolean(machine.acts));
     node.replaceChildren();
     const head = this.add(node, "span", "map-head");
     this.add(head, "b", "", machine.title || machine.name);

@@ -5,14 +5,15 @@ const Network = {
 
   begin(messages, head) {
     this.m = messages;
-    this.map = new ClusterMap($("network-canvas"));
+    const mapOfMachines = (canvas) => new ClusterMap(canvas, ({ machine }) => Chains.askOfMachine(machine), { linkButtons: false });
+    this.map = Clusters.names.length ? new ClusterMap($("network-canvas")) : mapOfMachines($("network-canvas"));
     this.trail = 0;
     // In a federation the first map has the clusters, and each cluster has another for its machines.
     this.parts = Clusters.names.map((name) => {
       const canvas = el("canvas", { role: "img", "aria-label": `Machines and links of ${name}` });
       $("state-clusters").append(el("div", {}, el("h3", {}, name), el("div", { class: "map" }, canvas)));
       const machines = State.machines.filter(({ hosts }) => hosts[0].cluster === name && hosts.some(State.isPart));
-      return { name, machines, map: new ClusterMap(canvas) };
+      return { name, machines, map: mapOfMachines(canvas) };
     });
     this.machineOf = head.hostNames.map((name) => State.machineOf.get(name) || name);
   },
@@ -72,6 +73,7 @@ const Network = {
     const off = known.length && processes.every(({ state }) => state === "down");
     const member = State.members(time).find((found) => found.machine === machine.name);
     const note = off ? "off" : known.length ? "" : "clients";
-    return { name: machine.name, title: plainName(machine.name, machine.hosts[0].cluster), note, tone: off ? "down" : "", role: member && (member.role || "member"), term: member?.term, processes: off && this.parts.length ? [] : processes };
+    const acts = State.machineOf.get(Chains.actor(time)) === machine.name;
+    return { name: machine.name, acts, title: plainName(machine.name, machine.hosts[0].cluster), note, tone: off ? "down" : "", role: member && (member.role || "member"), term: member?.term, processes: off && this.parts.length ? [] : processes };
   },
 };

@@ -160,14 +160,16 @@ const Operations = {
     const box = $("operations-chosen");
     const [first, ...rest] = this.words(i);
     box.replaceChildren(el("strong", {}, first), ...rest.map((line) => el("div", {}, line)));
-    const chain = Causes.ofOperation(names.clients[table.client[i]], table.start[i], this.until(i));
-    if (chain.steps.length) {
+    const messages = Requests.ofClient(names.clients[table.client[i]], table.start[i], this.until(i));
+    if (messages.length) {
       box.append(el("button", {
         type: "button",
-        onclick: () => SpaceTime.showChain(chain, `${first}, by ${names.clients[table.client[i]]}`, true),
+        onclick: () => SpaceTime.showRequests(messages, `${first}, by ${names.clients[table.client[i]]}`, true),
       }, "Show its messages in the space-time diagram"));
     }
     box.hidden = false;
+    if (table.outcome[i]) Chains.askOfOperation(i);
+    else Chains.close();
     View.touch();
     return true;
   },

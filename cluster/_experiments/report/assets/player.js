@@ -75,6 +75,7 @@ const Player = {
     this.members(time);
     this.nodes(time);
     this.summary(time);
+    this.leaders(time);
   },
 
   members(time) {
@@ -96,15 +97,20 @@ const Player = {
     Crowd.draw(nodes);
     const rows = nodes.filter(({ name }) => Crowd.shows(name)).map((node) => {
       const agree = (node.ready === "True") === (node.really === "up" || node.really === "partly cut off");
-      const pods = node.pods.map((pod) => el("span", { class: `pod ${pod.leaving ? "leaving" : pod.ready ? "ready" : "waiting"}`, title: `${pod.phase}${pod.leaving ? ", terminating" : ""}` }, pod.key.split("/").pop()));
+      const pods = node.pods.map((pod) => el("button", { ...Chains.asking(Chains.object("Pod", pod.key, node.name)), class: `pod ${pod.leaving ? "leaving" : pod.ready ? "ready" : "waiting"}`, title: `${pod.phase}${pod.leaving ? ", terminating" : ""}` }, pod.key.split("/").pop()));
       const containers = node.containers === null ? "not recorded" : node.containers.length ? node.containers.map((name) => el("span", { class: "pod real" }, name.split("/").pop())) : "none";
       return el("tr", {},
-        el("th", {}, node.name),
+        el("th", {}, el("button", Chains.asking(Chains.object("Node", node.name, node.name)), node.name)),
         el("td", { class: node.ready === "True" ? "good" : "bad", "data-label": "in the API" }, `Ready=${node.ready}`, node.taints.length ? el("div", { class: "small" }, node.taints.join(" ")) : ""),
         el("td", { class: node.really === "up" ? "good" : "bad", "data-label": "actual" }, node.really, agree ? "" : el("div", { class: "small" }, "differs from the API")),
         el("td", { "data-label": "pods" }, pods.length ? pods : "none"), el("td", { "data-label": "containers" }, containers));
     });
-    $("state-nodes-body").replaceChildren(...rows);
+    replaceIfChanged($("state-nodes-body"), rows);
+  },
+
+  leaders(time) {
+    const buttons = Chains.roles(time).map((role) => el("button", Chains.asking(role), role.name));
+    replaceIfChanged($("state-leaders"), buttons.length ? [el("span", {}, "Explain the leader of:"), ...buttons] : []);
   },
 
   summary(time) {

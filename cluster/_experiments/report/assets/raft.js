@@ -28,6 +28,7 @@ const Raft = {
       left: (width) => (width < 600 ? 62 : head.federation ? 168 : 96),
       draw: (context, panel) => this.blocks.forEach((block) => this.draw(context, panel, block)),
       hit: (x, y) => Bands.at(this.panel, x, y) || this.hit(x, y),
+      click: (x, y) => Chains.askOfRow(x, y),
     });
   },
 

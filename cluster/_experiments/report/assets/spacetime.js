@@ -1,11 +1,11 @@
 // The space-time diagram: a row for each host, an arrow for each message, or the density where there are too many.
-// details.js has its texts and clicks, causes.js finds the messages that led to a write.
+// details.js has its texts and clicks, and chain_diagram.js narrows it to a chain of causes.
 
 const SpaceTime = {
   ARROWS: 5000,
   BLOCK: 512,
   chosen: -1,
-  chain: null,
+  highlighted: null,
   filter: { kinds: "", hosts: null, lost: false, object: "" },
 
   begin(messages, head) {
@@ -25,6 +25,7 @@ const SpaceTime = {
       height: () => TOP + STRIP * Bands.rows + Math.max(1, this.lanes().length + this._titles.length) * this.lane() + AXIS + 10,
       left: (width) => (width < 600 ? 74 : 132),
       draw: (context, panel) => this.draw(context, panel),
+      overlay: (context, panel) => ChainDiagram.draw(context, panel),
       hit: (x, y) => this.hit(x, y),
       click: (x, y) => this.click(x, y),
     });
@@ -50,7 +51,7 @@ const SpaceTime = {
   },
 
   lanes() {
-    const { hosts } = this.filter;
+    const hosts = ChainDiagram.hosts || this.filter.hosts;
     if (!this._lanes) {
       this._lanes = this.head.hostNames.map((_, n) => n).filter((n) => {
         const name = this.head.hostNames[n];
@@ -82,7 +83,7 @@ const SpaceTime = {
     const kind = Uint8Array.from(head.kinds, patterns(filter.kinds));
     const host = new Uint8Array(head.hostNames.length);
     for (const n of lanes) host[n] = 1;
-    const only = filter.object ? Objects.messagesOf(filter.object) : null;
+    const only = ChainDiagram.messages || (filter.object ? Objects.messagesOf(filter.object) : null);
     for (let i = 0; i < m.rows; i++) {
       this.passing[i] = kind[m.kind[i]] && host[m.src[i]] && host[m.dst[i]] && (!filter.lost || m.fate[i]) && (!only || only.has(i)) ? 1 : 0;
     }
@@ -121,12 +122,12 @@ const SpaceTime = {
     context.clip();
     for (const [since, until] of omitted) this.drawOmitted(context, panel, since, until);
     this.drawRows(context, panel);
-    context.globalAlpha = this.chain ? 0.18 : 1;
+    context.globalAlpha = this.highlighted ? 0.45 : 1;
     if (this.arrows) this.drawArrows(context, panel, count);
     else this.drawDensity(context, panel);
     context.globalAlpha = 1;
-    this.drawMarks(context, panel);
-    if (this.chain) this.drawChain(context, panel);
+    if (!ChainDiagram.hosts) this.drawMarks(context, panel);
+    if (this.highlighted) this.drawHighlighted(context, panel);
     if (this.chosen >= 0) this.strong(context, panel, this.chosen, true);
     context.restore();
     for (const host of this.lanes()) laneName(context, panel, plainName(this.head.hostNames[host], this.head.hosts[host]?.cluster), this.y(panel, host));
@@ -201,7 +202,7 @@ const SpaceTime = {
       lines.lineTo(x2, y2);
       if (this.m.fate[i]) lost.push([x2, y2]);
       else if (heads) tip(tips, x1, y1, x2, y2);
-      if (count < 70 && !this.chain) texts.push([i, (x1 + x2) / 2, (y1 + y2) / 2]);
+      if (count < 70) texts.push([i, (x1 + x2) / 2, (y1 + y2) / 2]);
     });
     context.lineWidth = count > 1500 ? 0.7 : 1.1;
     for (const [colour, [lines, tips]] of paths) {
@@ -263,7 +264,7 @@ const SpaceTime = {
     const levels = 12;
     for (let level = 1; level <= levels; level++) {
       context.fillStyle = Theme.get("c1");
-      context.globalAlpha = (0.15 + (0.85 * level) / levels) * (this.chain ? 0.3 : 1);
+      context.globalAlpha = (0.15 + (0.85 * level) / levels) * (this.highlighted ? 0.3 : 1);
       for (let lane = 0; lane < lanes; lane++) {
         const y = this.y(panel, this._lanes[lane]);
         for (let x = panel.left; x < width; x++) {
@@ -275,7 +276,7 @@ const SpaceTime = {
         }
       }
     }
-    context.globalAlpha = this.chain ? 0.3 : 1;
+    context.globalAlpha = this.highlighted ? 0.3 : 1;
     context.fillStyle = Theme.get("fail");
     for (let lane = 0; lane < lanes; lane++) {
       const y = this.y(panel, this._lanes[lane]);
@@ -305,9 +306,9 @@ const SpaceTime = {
     }
   },
 
-  drawChain(context, panel) {
+  drawHighlighted(context, panel) {
     const texts = [];
-    for (const i of this.chain.messages) {
+    for (const i of this.highlighted) {
       this.strong(context, panel, i);
       const [x1, y1, x2, y2] = this.ends(panel, i);
       texts.push([i, (x1 + x2) / 2, (y1 + y2) / 2]);

@@ -54,6 +54,7 @@ const STRIP = 14;
 
 class Panel {
   // `options`: height(width), draw(context, panel), hit(x, y) -> lines or null, click(x, y), left: room for names.
+  // overlay(context, panel) draws what the cursor must not cover.
   constructor(canvas, options) {
     this.canvas = canvas;
     this.options = options;
@@ -124,6 +125,7 @@ class Panel {
       context.fillStyle = Theme.get("accent");
       context.fillRect(x - 0.75, 0, 1.5, this.bottom + 4);
     }
+    this.options.overlay?.(context, this);
   }
 
   axis(context) {

@@ -1,0 +1,92 @@
+// Chains of causes (chain.js of the report). The dialog shows that of what was clicked. Once the user steps through it,
+// it moves beside the map, and the page travels to each step.
+
+import { Component } from "./preact.min.js";
+import { model, shown, span, toPresent, travel, update, whole } from "./model.js";
+import { Asked, Card, clock, empty, html } from "./parts.js";
+import { machines } from "./topology.js";
+
+const ASK_AGAIN = 3000; // milliseconds; an answer about an old cluster may take a second of CPU
+const PICTURE_DELAY = 0.11; // seconds after which the pictures show what has happened
+
+// What can be asked about the thing that was chosen. A master stands for the roles that it holds.
+export function subjectsOf({ object, machine, leader, inside }) {
+  if (leader) return [`leader:${leader}`];
+  if (object) return [object.replace("//", "/")];
+  const found = machine && machines(shown(inside)).find((one) => one.name === machine);
+  if (!found) return [];
+  const leases = found.processes.filter(({ leads }) => leads).map(({ name }) => `leader:${name.replace(/-\d+$/, "")}`);
+  return [...(found.pods ? [`Node/${machine}`] : []), ...(found.role === "leader" ? ["leader:store"] : []), ...leases];
+}
+
+function stepTo(chain, step) {
+  const inside = (model.chosen?.inside ?? model.inside) || (whole().federation ? "hub" : "");
+  const from = following() ? model.followed.from : model.past?.time;
+  const view = model.view === "workloads" ? "workloads" : "cluster";
+  update({ followed: { chain, step, from, inside, run: model.past?.run }, chosen: null, playing: false, inside, view });
+  const { time } = chain.steps[step];
+  if (time >= span().since) travel(time + PICTURE_DELAY);
+}
+
+// Goes back to the moment at which the user had asked.
+function leave() {
+  const { from } = model.followed;
+  update({ followed: null });
+  if (from === undefined) toPresent();
+  else travel(from);
+}
+
+const following = () => model.followed && model.followed.run === model.past?.run && model.followed.inside === model.inside;
+
+export const actingHost = () => following() && model.followed.chain.steps[model.followed.step].host;
+
+// Give it a `key` that changes with `chain`.
+class Steps extends Component {
+  componentDidMount() {
+    const { chain, step } = this.props;
+    const sinceFirst = (time) => `+${(time - chain.steps[0].time).toFixed(2)} s`;
+    const view = new ChainView(this.base, chain, { clock: sinceFirst, command: chain.command, onStep: (number) => stepTo(chain, number) });
+    if (step === undefined) return;
+    view.mark(step);
+    // The dialog moves the focus when it closes, so this waits for a frame.
+    requestAnimationFrame(() => {
+      scrollTo(0, 0);
+      view.focus();
+    });
+  }
+
+  shouldComponentUpdate() {
+    return false;
+  }
+
+  render() {
+    return html`<div></div>`;
+  }
+}
+
+const wordsOf = ({ headline, steps }) => [headline, ...steps.map(({ text }) => text)].join();
+
+function Answer({ subject }) {
+  if (shown().cluster?.gym) return empty("In the gym, finding the cause is your task.");
+  const body = { id: subject, run: model.past?.run, at: model.past?.time };
+  return html`<${Asked} key=${subject} operation="why" body=${body} every=${model.past ? 0 : ASK_AGAIN} show=${(chain) => html`<${Steps} key=${wordsOf(chain)} chain=${chain} />`} />`;
+}
+
+export function Why({ chosen, subjects }) {
+  const subject = subjects.includes(chosen.subject) ? chosen.subject : subjects[0];
+  return html`<div id="why" class="stack">
+    <div class="card-head"><h3>${subject.startsWith("leader:") && chosen.machine ? "Why it leads" : "Why"}</h3>${subjects.length > 1 && subjects.map((each) => html`
+      <button aria-pressed=${each === subject} onClick=${() => update({ chosen: { ...chosen, subject: each } })}>${each.replace("leader:", "")}</button>`)}</div>
+    <${Answer} subject=${subject} /></div>`;
+}
+
+export function FollowedChain() {
+  if (!following()) return null;
+  const { chain, step } = model.followed;
+  const { time } = chain.steps[step];
+  return html`<div onKeyDown=${(event) => event.key === "Escape" && leave()}>
+    <${Card} id="followed" title="Step ${step + 1} of ${chain.steps.length}, at ${clock(time)}" tools=${html`<button class="quiet" onClick=${leave}>Close</button>`}>
+      <${Steps} key=${chain} chain=${chain} step=${step} />
+      ${time < span().since && html`<p class="side tone-unknown">The page has no picture of this moment, and shows a later one.</p>`}
+    <//></div>`;
+}

@@ -1,0 +1,166 @@
+"""The answers of `capstan why` that a report carries, in the form that assets/chain.js shows.
+
+A page cannot ask later, so it gets an answer for each state of each pod, node and leader, and for each failed
+operation. A big run has too many. Its page gets the reactions to losses first, and says how many it leaves out.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+from cluster._base.cluster_names import HUB, in_world
+from cluster._base.errors import UsageError
+from cluster._base.printable import printable
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.federation import clusters_of
+from cluster._experiments.why.answer import YOU, Answer, Step
+from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.explainer import Explainer
+from cluster._experiments.why.formats import most_telling
+from cluster._experiments.why.loading import evidence_of_run
+from cluster._experiments.why.main_chain import main_chain
+from cluster._world.decisions.values import CHANGE, DECISION
+
+Chain = dict[str, Any]
+SETTLED = 0.25
+"""Seconds without a record about a subject, after which it counts as being in a new state. With less, each stage of a
+pod's start would take one of the page's chains."""
+_CLICKABLE = ("Pod/", "Node/", "leader:")
+
+
+@dataclass(slots=True)
+class Chains:
+    """The chains of one page. `left_out` counts those for which it has no room."""
+
+    has_reasons: bool = False
+    main: Chain | None = None
+    others: list[Chain] = field(default_factory=list)
+    left_out: int = 0
+
+
+class _Question(NamedTuple):
+    """The answer about the time `at` is shown for a click from `since` to `until`. None is the end of the run."""
+
+    subject: str
+    since: float
+    until: float | None = None
+    at: float | None = None
+
+
+def chain_of(answer: Answer, cluster: str = HUB) -> Chain:
+    """Returns an answer for a page. The hosts of a federation's member `cluster` get the names of the whole world."""
+    steps = most_telling(answer.steps)
+    left_out = len(answer.steps) - len(steps)
+    note = f"{left_out} steps in between are left out. With -o json, capstan why has them all."
+    return {
+        "subject": answer.subject,
+        "cluster": cluster,
+        "headline": printable(answer.headline if cluster == HUB else f"In {cluster}: {answer.headline}"),
+        "origin": answer.origin,
+        "steps": [_step(step, cluster) for step in steps],
+        "note": note if left_out else "",
+    }
+
+
+def _step(step: Step, cluster: str) -> dict[str, Any]:
+    look = "wait" if step.waits else "decision"
+    return {
+        "time": step.time,
+        "host": YOU if step.host == YOU else printable(in_world(cluster, step.host)),
+        "text": printable(step.text),
+        "look": "origin" if step.host == YOU else look,
+        "revision": step.revision,
+        "peers": [in_world(cluster, peer) for peer in step.peers],
+        "kinds": list(step.kinds),
+    }
+
+
+def chains_of(run: Run, verdict: Verdict, most: int) -> Chains:
+    """Returns the run's main chain, and at most `most` others."""
+    found = Chains()
+    parts = clusters_of(run) if run.members else {HUB: run}
+    for cluster, part in parts.items():
+        evidence = evidence_of_run(part)
+        if not evidence.has_reasons:
+            continue
+        found.has_reasons = True
+        explainer = Explainer(evidence)
+        if found.main is None and (main := main_chain(explainer, part, verdict)):
+            found.main = chain_of(main, cluster)
+        states, failures = list(_states(evidence)), list(_failures(evidence))
+        chosen = _choose(states, failures, explainer, most // len(parts))
+        found.left_out += len(states) + len(failures) - len(chosen)
+        found.others += _answered(chosen, explainer, cluster)
+    found.others.sort(key=lambda chain: chain["since"])
+    return found
+
+
+def _states(evidence: Evidence) -> Iterator[_Question]:
+    for subject, times in _turning_points(evidence):
+        since = times[0]
+        for time, following in pairwise(times):
+            if following > time + SETTLED:
+                yield _Question(subject, since, following, (time + following) / 2)
+                since = following
+        yield _Question(subject, since)
+
+
+def _turning_points(evidence: Evidence) -> Iterator[tuple[str, list[float]]]:
+    """Yields each subject with the times at which its answer may change.
+
+    Faults count too: a node that has lost power is silent before anything is recorded about it."""
+    times: dict[str, list[float]] = defaultdict(list)
+    is_gone: dict[str, bool] = {}
+    for time, _, _, _, event, data in evidence.notes:
+        if event in (DECISION, CHANGE) and data["subject"].startswith(_CLICKABLE):
+            times[data["subject"]].append(time)
+        if event == CHANGE:
+            is_gone[data["subject"]] = "removed" in data["aspects"]
+    edges = sorted(time for fault in evidence.faults for time in (fault.since, fault.until) if time is not None)
+    for subject, own in times.items():
+        end = own[-1] if is_gone.get(subject) else evidence.now
+        yield subject, sorted(own + edges[bisect(edges, own[0]) : bisect(edges, end)])
+
+
+def _failures(evidence: Evidence) -> Iterator[_Question]:
+    for number, operation in enumerate(evidence.operations):
+        if operation.outcome != "ok":
+            yield _Question(f"op/{number}", operation.start)
+
+
+def _choose(
+    states: Sequence[_Question], failures: Sequence[_Question], explainer: Explainer, most: int
+) -> list[_Question]:
+    """Failed operations get half of the room, and more if the states leave it."""
+    reacting = {reaction.subject for reaction in explainer.reactions()}
+    chosen = _evenly(failures, max(most // 2, most - len(states)))
+    chosen += _evenly([state for state in states if state.subject in reacting], most - len(chosen))
+    return chosen + _evenly([state for state in states if state.subject not in reacting], most - len(chosen))
+
+
+def _evenly(questions: Sequence[_Question], most: int) -> list[_Question]:
+    count = min(most, len(questions))
+    return [questions[number * len(questions) // count] for number in range(count)]
+
+
+def _answered(questions: Iterable[_Question], explainer: Explainer, cluster: str) -> list[Chain]:
+    """Neighbouring states with the same answer share one chain."""
+    chains: list[Chain] = []
+    previous: Chain = {}
+    for question in questions:
+        try:
+            chain = chain_of(explainer.explain(question.subject, at=question.at), cluster)
+        except UsageError:
+            continue  # a decision may be about an object that never came to exist
+        if chain == previous and chains[-1]["until"] == question.since:
+            chains[-1]["until"] = question.until
+        else:
+            chains.append(chain | question._asdict())
+        previous = chain
+    return chains
