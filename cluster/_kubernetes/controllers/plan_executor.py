@@ -172,6 +172,9 @@ class PlanExecutor:
             if not error.definite:
                 self.on_write(action, None)
             raise PlanFailed(_failure(action, error), error, action) from error
+        except asyncio.CancelledError:  # the leadership has ended, and the write may still arrive
+            self.on_write(action, None)
+            raise
 
     def _is_stored(self, obj: Object) -> bool:
         """Returns whether the cache has this very version. A controller may want a 0 or [] that is never stored, and

@@ -1,6 +1,7 @@
 """What is recorded of a plan: writes with their revisions, and waits once."""
 
 import ast
+import asyncio
 import re
 from pathlib import Path
 from types import SimpleNamespace
@@ -57,6 +58,17 @@ def test_a_failed_write_is_recorded_only_if_it_may_have_been_made(reason, revisi
     setup.server.broken = [StatusError(reason, "no")]
     setup.execute(replica("a"), replica("b"))
     assert [decision.revision for decision in setup.noted] == revisions
+
+
+def test_a_write_that_the_end_of_a_leadership_interrupts_is_recorded_without_a_revision():
+    async def interrupted(obj):
+        raise asyncio.CancelledError
+
+    setup = Logged()
+    setup.server.create = interrupted
+    with pytest.raises(asyncio.CancelledError):
+        setup.execute(replica("a"))
+    assert [decision.revision for decision in setup.noted] == [-1]
 
 
 def test_a_write_without_a_reason_is_recorded_as_such_unless_it_is_a_status():
