@@ -13,14 +13,14 @@ from cluster._entrances.ui import clicks
 from cluster._experiments.execution import run_directory
 from cluster._experiments.report.chains import Chain, chain_of
 from cluster._experiments.why.explainer import Explainer
-from cluster._experiments.why.subjects import typed
+from cluster._experiments.why.subjects import as_typed
 
 
 def chain_in_cluster(name: str, subject: str, at: float | None) -> Chain:
     """Raises UsageError for an unknown subject, and during a round of the gym."""
     evidence = evidence_in_folder(folder(name))
     answer = Explainer(evidence).explain(subject, at)
-    words = ["why", typed(answer.subject)]
+    words = ["why", as_typed(answer.subject)]
     if at is not None and 0 <= at < evidence.now:
         words += ["--at", datetime.fromtimestamp(at, UTC).isoformat(timespec="milliseconds")]
     return chain_of(answer) | {"command": clicks.command_line(name, *words)}
@@ -32,7 +32,7 @@ def chain_in_run(run: Path, member: str, subject: str, at: float | None) -> Chai
     options = ["--cluster", member] if member else []
     if at is not None:
         options += ["--at", f"{at:.3f}s"]
-    return chain_of(answer) | {"command": command_line("why", typed(answer.subject), "--run", run, *options)}
+    return chain_of(answer) | {"command": command_line("why", as_typed(answer.subject), "--run", run, *options)}
 
 
 @lru_cache(maxsize=2)
