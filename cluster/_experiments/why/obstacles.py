@@ -147,6 +147,16 @@ class Obstacles:
         yield self._lesser_hits(peer, host, silence, span)
         yield self.waits(peer, span)
         yield self._lesser_hits(peer, peer, silence, span)
+        if silence.kind.startswith("store."):
+            yield self._resignations(peer, span)
+
+    def _resignations(self, member: str, span: Span) -> Iterator[Obstacle]:
+        """A leader that is deposed leaves the requests that it has accepted without an answer."""
+        for noted in self._decisions.back_from(STORE, span.until):
+            if noted.time < span.since:
+                return
+            if noted.host == member and noted.decision.facts.get("led"):
+                yield Obstacle(span, noted)
 
     def _before_api(self, host: str, silence: Silence, span: Span) -> Iterator[Iterable[Obstacle]]:
         yield [*self._downtimes(host, span, silence.kind), *self._isolation(host, silence.kind)]

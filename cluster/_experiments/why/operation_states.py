@@ -32,6 +32,10 @@ def operation_state(causes: Causes, number: int) -> State:
         return State(f"Operation {number} ({what}) has no known outcome", [sent])
     if operation.asks_service and (not found or any(link.step.rule == "stale-endpoint" for link in found)):
         step = replace(step, text=f"{text}; the record does not say which pod was asked")
+    if operation.outcome == "fail" and not found and not operation.asks_service:
+        step = replace(step, text=f"got the answer {operation.error} to {what}; no fault is recorded in its way")
+        refusal = derived(step, origin="end of record", clause=f"it was refused with {operation.error}")
+        return State(f"Operation {number} ({what}) failed", [refusal])
     outcome = "failed" if operation.outcome == "fail" else "has no known outcome"
     return State(f"Operation {number} ({what}) {outcome}", [derived(step, found, None if found else "end of record")])
 

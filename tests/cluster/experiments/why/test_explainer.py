@@ -43,7 +43,7 @@ STORIES = {
     "no manager": {"objects": [WEB], "timeline": [{"isolate": "controller-manager-0"}, SCALE]},
     "no quorum": {
         "masters": 3,
-        "workloads": [{"type": "objects", "clients": 1, "rate": 2}],
+        "workloads": [{"type": "objects", "clients": 2, "rate": 2}],
         "timeline": [{"kill": "proxy-0"}, {"kill": "store-0"}, {"pause": "store-2"}, {"wait": "3s"}],
     },
 }
@@ -103,7 +103,7 @@ def test_a_pod_that_fails_by_itself_is_not_blamed_on_its_creation():
 
 def test_a_write_that_hangs_is_followed_to_both_lost_members():
     explainer, evidence, _ = played("no quorum")
-    hung = [number for number, operation in enumerate(evidence.operations) if operation.end - operation.start > 1]
+    hung = [number for number, operation in enumerate(evidence.operations) if operation.outcome != "ok"]
     assert hung
     for number in hung:
         assert actions(explainer.explain(f"op/{number}")) == ["kill", "pause"]
