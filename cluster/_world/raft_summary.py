@@ -27,7 +27,9 @@ def raft_summary(kind: str, body: Any) -> tuple[Any, ...]:
     if type(body) is not tuple:
         return ()
     if kind == "raft.append":
-        return (body[0], body[1], body[2], body[3], len(body[5])) if len(body) == 6 else ()
+        if len(body) != 6 or type(body[5]) is not list:
+            return ()
+        return (body[0], body[1], body[2], body[3], len(body[5]))
     return body[: len(SUMMARY_FIELDS[kind])]
 
 
