@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any
@@ -97,7 +97,7 @@ class ChangeIndex:
                     owners.append(history.subject)
         return list(found)
 
-    def back_from(self, subject: str, revision: float, aspects: Collection[Aspect]) -> Iterator[Write]:
+    def back_from(self, subject: str, revision: float, aspects: tuple[Aspect, ...]) -> Iterator[Write]:
         """Yields one object's writes of these aspects up to the revision, the latest first."""
         writes = self.by_subject.get(subject, ())
         for place in reversed(range(bisect_right(writes, revision, key=_REVISION))):

@@ -49,7 +49,8 @@ def object_state(causes: Causes, subject: str, at: float) -> State:
 def with_consequences(causes: Causes, subject: str, state: State, at: float) -> State:
     """Adds who waits for the subject, without whatever else they wait for."""
     waits = [causes.decided(wait) for wait in causes.indexes.decisions.awaiting(subject, at)]
-    return replace(state, consequences=[replace(wait, causes=lambda: state.links) for wait in waits if state.waits])
+    waits = [replace(wait, causes=lambda: state.links) for wait in waits if state.waits]
+    return replace(state, consequences=[*state.consequences, *waits])
 
 
 def _awaiting_kubelet(causes: Causes, node: str, work: str, subject: str, at: float) -> list[Link]:
@@ -183,6 +184,8 @@ def _workload(causes: Causes, workload: ObjectHistory, at: float) -> State:
     losses = [loss for owner in owners for loss in indexes.ledger.unreplaced(owner, at)]
     if type(wanted) is int:
         text = f"{title(subject)} has {ready} of {counted(wanted, 'pod')} ready"
+        if ready > wanted:
+            text = f"{title(subject)} has {counted(ready, 'ready pod')} instead of {wanted}"
         losses = losses[: max(0, wanted - len(active))]
     else:
         text = f"{title(subject)} has {counted(ready, 'ready pod')}"

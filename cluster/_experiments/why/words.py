@@ -36,7 +36,7 @@ _EFFECTS: Mapping[EffectKind, str] = {
 }
 _CHANGES: Mapping[Aspect, str] = {
     "created": "created {it}",
-    "removed": "removed {it}",
+    "removed": "deleted {it}",
     "deleting": "deleted {it}",
     "bound": "bound {it} to {value}",
     "ended": "declared {it} {value}",

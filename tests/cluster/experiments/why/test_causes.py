@@ -185,3 +185,11 @@ def test_users_text_stays_text():
     assert len(diagram.splitlines()) == 6
     assert set(diagram).isdisjoint('\x1b<%{$"`\u202e')
     assert "end;" not in diagram
+
+
+def test_a_lost_node_shows_why_nothing_is_evicted_from_it():
+    story = Story()
+    story.write(NODE, ready=False)
+    record(story, Decision(NODE, "all-zones-down", {}, (Saw(NODE, story.now, ("ready",)),), waits=True))
+    story.now += 1
+    assert story.explain("worker-1").steps[-1].rule == "all-zones-down"
