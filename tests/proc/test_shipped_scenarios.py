@@ -7,7 +7,9 @@ import json
 
 import pytest
 
+from cluster._experiments.execution import run_directory
 from cluster._world.proc.process_table import root_processes
+from tests.cluster.experiments.why.origins import assert_chains_reach_their_causes
 from tests.proc.harness import Shell, until
 
 pytestmark = [pytest.mark.proc, pytest.mark.soak]
@@ -28,4 +30,5 @@ def test_outcomes_on_real_processes_are_those_of_the_simulator(name, tmp_path):
     real = json.loads((tmp_path / "run" / "verdict.json").read_text())
     assert real["outcome"] == "holds"
     assert outcomes(real) == outcomes(simulated)
+    assert_chains_reach_their_causes(run_directory.load(tmp_path / "run")[0])
     assert (root_processes(cluster), cluster.exists()) == ([], False)

@@ -19,6 +19,7 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.generated.gallery import page
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.reader import read
+from tests.cluster.experiments.why.origins import assert_chains_reach_their_causes
 
 pytestmark = pytest.mark.slow
 
@@ -68,6 +69,7 @@ def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, seed: int) -
         assert (strike.proof, strike.error) == ("confirmed", ""), f"{strike.name} of {strike.place}"
     for judged in verdict.results:
         assert judged.finding.looked_at > 0, f"{judged.finding.check} saw nothing"
+    assert_chains_reach_their_causes(run)
 
 
 @pytest.mark.parametrize("name", ["statefulset-out-of-service", "statefulset-node-deleted"])

@@ -109,7 +109,7 @@ def play(cluster: int, faults: Sequence[Planted], wanted: Collection[Happening] 
                 await asyncio.sleep(0.5)
             run = await runner.result()
             while task.cancel():  # the first cancellation only makes it begin to heal
-                await asyncio.sleep(0.001)
+                await asyncio.wait([task], timeout=0.001)
             return run
 
         return world.run(watch())

@@ -7,7 +7,7 @@ Without names it plays every shipped scenario that can run in that world and nee
 
 from __future__ import annotations
 
-import subprocess
+import subprocess  # noqa: TID251 - a run on real processes is played by the command
 import sys
 import tempfile
 from pathlib import Path

@@ -1,0 +1,217 @@
+"""What the scheduler, the kubelet and kube-proxy record in one simulated run, and the answers that follow from it."""
+
+import fnmatch
+import json
+from pathlib import Path
+
+import pytest
+
+from cluster._base.config import Timing
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.scenario.reader import read
+from cluster._experiments.why.explainer import Explainer
+from cluster._experiments.why.formats import as_text
+from cluster._experiments.why.loading import evidence_of_run
+from cluster._world.decisions import pod_words
+from cluster._world.decisions.values import CHANGE, DECISION, Earlier, decision_of
+from cluster._world.decisions.words import sentence
+from nodes._kubelet.decisions import PodDecisions
+from nodes._kubelet.observed_state import ContainerFacts, Instant, PodFacts, StartFailure
+from nodes._kubelet.podstate import BackoffRules, compute_pod_actions
+from tests.zoo.objects import pod, priority_class, service
+from tests.zoo.workloads.volumes import claim, mounting
+
+pytestmark = pytest.mark.slow
+
+PROBE = {"httpGet": {"port": 80}, "periodSeconds": 1, "failureThreshold": 1}
+SLEEP = {"image": "busybox", "command": ["sleep", "9999"]}
+
+
+def on(worker, name, container=(), **spec):
+    made = pod(name, labels={"app": name}, nodeSelector={"kubernetes.io/hostname": f"worker-{worker}"}, **spec)
+    made["spec"]["containers"][0].update(container)
+    return made
+
+
+OBJECTS = [
+    priority_class("high", 1000),
+    pod("free"),
+    pod("huge", cpu="100"),
+    pod("gated", schedulingGates=[{"name": "example.com/quota"}]),
+    pod("intruder", cpu="100", nodeName="worker-0"),
+    mounting("unclaimed", "absent"),
+    claim("data", "standard"),
+    mounting("claiming", "data"),
+    on(0, "crasher", image="busybox", command=["sh", "-c", "exit 3"]),
+    on(0, "once", image="busybox", command=["true"], restartPolicy="Never"),
+    on(0, "secretless", {"envFrom": [{"secretRef": {"name": "absent"}}]}),
+    on(
+        0,
+        "mapless",
+        {"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+        volumes=[{"name": "v", "configMap": {"name": "absent"}}],
+    ),
+    on(0, "initializing", initContainers=[{"name": "setup", **SLEEP}]),
+    on(0, "hooked", {"lifecycle": {"postStart": {"sleep": {"seconds": 25}}}}),
+    on(0, "slow", {"lifecycle": {"preStop": {"sleep": {"seconds": 25}}}}),
+    on(0, "victim", cpu="3"),
+    on(0, "killed"),
+    on(0, "restarted"),
+    on(0, "idled"),
+    on(0, "swollen", {"resources": {"limits": {"memory": "64Mi"}}}),
+    on(0, "hung", {"livenessProbe": PROBE}, terminationGracePeriodSeconds=1),
+    on(0, "web", probe=PROBE),
+    service("web"),
+    on(1, "rebooted"),
+    on(1, "stuck"),
+    on(2, "cut-off"),
+]
+FAULTS = {
+    "power": {"poweroff": "worker-1", "for": "6s"},
+    "cut": {"isolate": "worker-2", "for": "3s"},
+    "cordon": {"cordon": "worker-3"},
+    "kill": {"kill": "pod:killed"},
+    "restart": {"restart": "pod:restarted"},
+    "idle": {"idle": "pod:idled"},
+    "stress": {"stress": {"targets": "pod:swollen", "memory": "128Mi"}},
+    "hang": {"pause": "pod:hung"},
+    "pause": {"pause": "pod:web"},
+    "delete-slow": {"delete": "pod:slow"},
+    "delete-stuck": {"delete": "pod:stuck"},
+}
+LATER = [on(1, "homeless"), on(3, "unwelcome"), on(0, "urgent", cpu="3", priorityClassName="high")]
+
+
+@pytest.fixture(scope="module")
+def run():
+    faults = [{**entry, "name": name} for name, entry in FAULTS.items()]
+    document = {
+        "capstan": 1,
+        "cluster": {"masters": 1, "workers": 4, "objects": OBJECTS},
+        "steadyState": ["pods app=web ready = 1"],
+        "timeline": [{"wait": "1s"}, *faults, {"wait": "3s"}, {"apply": LATER}],
+        "duration": "10s",
+        "settle": "0s",
+        "checks": ["faults-hit"],
+    }
+    return simulate(read(json.dumps(document), "pods.yaml", Path(__file__).parent, CHECKS), 0)
+
+
+@pytest.fixture(scope="module")
+def decisions(run):
+    notes = (note for note in run.records if note[4] == DECISION and note[5]["rule"] in pod_words.SENTENCES)
+    return [decision_of(note[5]) for note in notes]
+
+
+@pytest.fixture(scope="module")
+def explainer(run):
+    return Explainer(evidence_of_run(run))
+
+
+SAID = {
+    "pod-bound": "chose worker-0 for web, the only candidate",
+    "pod-preempted": "preempted victim to make room on worker-0 for urgent",
+    "pod-unschedulable": "finds no node for huge: 4 Insufficient cpu",
+    "pod-blocked": 'cannot place unclaimed: persistentvolumeclaim "absent" not found',
+    "pod-gated": "does not place gated until its scheduling gates are removed: example.com/quota",
+    "pod-awaits-claims": "holds worker-? for claiming until its claims are bound: data",
+    "pod-awaits-room": "holds worker-0 for urgent until the preempted pods are gone",
+    "node-registered": "registered the node worker-0",
+    "node-ready": "declared worker-2 Ready again",
+    "pod-admitted": "admitted web",
+    "pod-rejected": "rejected intruder with the reason OutOfcpu",
+    "container-started": "started container setup of initializing",
+    "container-restarted": "started crasher again (restart 2)",
+    "container-stopped": "stopped hung, whose liveness probe had failed",
+    "container-exited": "saw crasher exit with code 3",
+    "container-lost": "found that rebooted had ended while the machine was off",
+    "pod-ready": "declared web ready",
+    "pod-ready-again": "declared cut-off ready, since its containers still were",
+    "pod-not-ready": "declared killed not ready",
+    "pod-probe-failed": "declared web not ready, since its readiness probe had failed",
+    "pod-ended": "declared once Succeeded",
+    "pod-removed": "confirmed that stuck had stopped, so that it could be removed",
+    "pod-stopping": "is stopping slow, and waits up to 30 s for its containers to exit",
+    "pod-awaits-volume": 'waits for a volume of mapless: * configmap "absent" not found',
+    "pod-awaits-init": "waits for the init container setup of initializing to finish",
+    "pod-awaits-hook": "waits for the postStart hook of hooked",
+    "pod-awaits-probe": "waits for web to pass its readiness probe",
+    "container-backoff": "waits 2 s before it starts crasher again (CrashLoopBackOff)",
+    "container-kept-down": "cannot start killed, which a fault keeps down",
+    "container-cannot-start": 'cannot start secretless: secret "absent" not found',
+    "service-routed": "routed Service web to 1 ready endpoint",
+}
+NOT_PULLED = ContainerFacts(start_failure=StartFailure("ErrImagePull", "not found", 0.0))
+OUTSIDE_THE_RUN = {
+    "pod-awaits-address": (PodFacts(), "has no free address for web"),
+    "pod-awaits-image": (PodFacts({"main": NOT_PULLED}, "127.9.1.1"), "cannot pull the image nginx for web"),
+}
+
+
+def test_every_rule_has_its_sentence(decisions):
+    assert SAID.keys() | OUTSIDE_THE_RUN.keys() == pod_words.SENTENCES.keys()
+    for rule, pattern in SAID.items():
+        said = [sentence(decision) for decision in decisions if decision.rule == rule]
+        assert fnmatch.filter(said, pattern), said
+
+
+@pytest.mark.parametrize("rule", OUTSIDE_THE_RUN)
+def test_a_pod_waits_for_its_address_and_its_image(rule):
+    (facts, said), web = OUTSIDE_THE_RUN[rule], pod("web")
+    outcome = compute_pod_actions(web, facts, BackoffRules.of(Timing()), Instant(0.0, 0.0))
+    wait = PodDecisions("Pod/default/web", web, facts, lambda name: [], lambda name: []).wait(outcome, "")
+    assert (wait.rule, wait.waits, sentence(wait)) == (rule, True, said)
+
+
+def test_a_wait_is_recorded_once_however_often_it_is_tried(decisions):
+    for name in ("gated", "unclaimed", "homeless", "secretless", "mapless", "killed", "crasher", "slow"):
+        waits = [sentence(each) for each in decisions if each.waits and each.subject == f"Pod/default/{name}"]
+        assert len(waits) == len(set(waits)) > 0, waits
+
+
+def test_each_link_to_an_earlier_decision_finds_it(decisions):
+    for number, decision in enumerate(decisions):
+        assert decision.because, decision
+        for link in (trigger for trigger in decision.because if isinstance(trigger, Earlier)):
+            alike = [each for each in decisions[:number] if (each.subject, each.rule) == (link.subject, link.rule)]
+            assert any(link.facts.items() <= each.facts.items() for each in alike), decision
+
+
+def test_each_change_by_a_kubelet_or_the_scheduler_has_its_decision(run, decisions):
+    end = run.meta.phases["timeline"][1]  # the answers to the run's last writes are still under way
+    changes = [note[5] for note in evidence_of_run(run).notes if note[4] == CHANGE and note[0] < end]
+    last = max(each["revision"] for each in changes)
+    ours = [each for each in changes if each["writer"].startswith(("kubelet", "scheduler"))]
+    written = {(each["subject"], each["revision"]) for each in ours if each["subject"].startswith(("Pod/", "Node/"))}
+    assert written == {(each.subject, each.revision) for each in decisions if 0 < each.revision <= last}
+
+
+@pytest.mark.parametrize(
+    ("subject", "faults", "said"),
+    [
+        ("pod/homeless", "power", "finds no node for homeless: worker-1 is unreachable, and no other node fits"),
+        ("pod/unwelcome", "cordon", "worker-3 is cordoned"),
+        ("pod/huge", "", "Insufficient cpu"),
+        ("pod/gated", "", SAID["pod-gated"]),
+        ("pod/stuck", "power delete-stuck", "stays Terminating"),
+        ("pod/slow", "delete-slow", SAID["pod-stopping"]),
+        ("pod/crasher", "", "before it starts crasher again (CrashLoopBackOff)"),
+        ("pod/secretless", "", SAID["container-cannot-start"]),
+        ("pod/victim", "", SAID["pod-preempted"]),
+        ("pod/killed", "kill", SAID["container-kept-down"]),
+        ("pod/restarted", "restart", "saw restarted exit with code 137"),
+        ("pod/hung", "hang", SAID["container-stopped"]),
+        ("pod/swollen", "stress", "saw swollen killed for exceeding its memory limit"),
+        ("pod/idled", "idle", "stopped idled, whose image a fault had changed"),
+        ("pod/cut-off", "cut", SAID["pod-ready-again"]),
+        ("pod/rebooted", "power", SAID["container-lost"]),
+        ("service/web", "pause", "was left without a ready endpoint for Service web"),
+    ],
+)
+def test_an_answer_names_its_own_faults_among_eleven_at_once(run, explainer, subject, faults, said):
+    seconds = 9.5 if subject == "pod/rebooted" else 6.5
+    answer = explainer.explain(subject, at=run.meta.phases["timeline"][0] + seconds)
+    assert said in as_text(answer)
+    assert {fault.name for fault in run.strikes if fault.id in answer.faults} == set(faults.split()), as_text(answer)
+    assert answer.origin == ("fault" if faults else "request")
