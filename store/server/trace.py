@@ -52,5 +52,5 @@ class LogPositionTrace:
             self._last_term, self._terms, self._noted = last_term, term_starts(self._node), {}
         if position != self._noted:
             self._noted = position
-            self._host.note("log", {**position, "terms": self._terms})
+            self._host.note("log", {**position, "terms": list(map(list, self._terms))})
         asyncio.get_running_loop().call_later(self._interval, self.start)

@@ -36,7 +36,7 @@ def evidence_of_world(
 
 
 class _Ends:
-    """Knows when faults have ended: by whoever had injected them, by `heal`, by their time, or with the cluster."""
+    """Knows when faults have ended: by their own program, by `heal`, by their time, or with the cluster."""
 
     def __init__(self, notes: Iterable[Record]) -> None:
         self._healed: dict[str | None, list[float]] = {}

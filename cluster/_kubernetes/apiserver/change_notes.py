@@ -1,4 +1,4 @@
-"""Notes who has changed which aspect of an object, for `capstan why`.
+"""Notes which writer has changed which aspect of an object, for `capstan why`.
 
 Only the apiserver that makes a write knows its writer, and it may die or be cut off before the store answers. So every
 apiserver also notes what its watch shows of the kinds through which chains of causes pass.

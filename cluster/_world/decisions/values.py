@@ -125,7 +125,12 @@ def saw(kind: str, obj: Mapping[str, Any], *aspects: Aspect) -> Saw:
 
 def record(host: Host, decision: Decision) -> None:
     subject, rule, facts, triggers, waits, revision = decision  # `_asdict` would double the cost
-    because = [[type(trigger).__name__, *trigger] for trigger in triggers]
+    because = []
+    for trigger in triggers:
+        row: list[Any] = [type(trigger).__name__, *trigger]
+        if type(trigger) is Saw:
+            row[3] = list(trigger.aspects)  # as it is when it has been read from a file
+        because.append(row)
     data = {"subject": subject, "rule": rule, "facts": facts, "because": because, "waits": waits, "revision": revision}
     host.note(DECISION, data)
 

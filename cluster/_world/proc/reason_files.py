@@ -1,7 +1,7 @@
 """The folder `reasons/` of a cluster that lives long, whose journals soon forget what `capstan why` needs.
 
 Each host appends its `REASONS` to the file NAME through all of its boots, in the journal's format. A full file becomes
-NAME.old and replaces the one before. Whoever injects a fault appends to the file `faults`.
+NAME.old and replaces the one before. Each program that injects a fault appends to the file `faults`.
 """
 
 from __future__ import annotations

@@ -60,7 +60,7 @@ def test_a_write_that_commits_without_an_answer_is_one_change_with_its_revision(
 
 
 @pytest.mark.slow
-def test_a_fault_ends_by_whatever_ends_it_and_owns_only_its_own_effects():
+def test_a_fault_ends_by_restart_heal_or_undo_and_owns_only_its_own_effects():
     async def play(world, cluster):
         await cluster.inject({"kill": "proxy-0"}, "")
         cut = await cluster.inject({"isolate": "leader:store"}, "")

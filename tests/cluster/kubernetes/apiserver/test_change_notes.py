@@ -49,6 +49,6 @@ def test_only_the_aspects_that_differ_are_named(kind, old, new, aspects):
         ("system:serviceaccount:a:b", "system:serviceaccount:a:b", "curl/8", ("system:serviceaccount:a:b", "foreign")),
     ],
 )
-def test_components_users_and_foreign_programs_are_told_apart(client, user, agent, writer):
+def test_components_users_and_foreign_programs_are_distinguished(client, user, agent, writer):
     call = Call(Arguments({}), 0.0, user=user and UserInfo(user, ()), client=client, agent=agent)
     assert writer_of(call, "apiserver-1") == writer
