@@ -91,15 +91,12 @@ def explanation_lines(run: Run, verdict: Verdict, *, with_mistakes: bool = True)
     if verdict.outcome == "holds" and all(result.finding.outcome == "ok" for result in verdict.results):
         return as_lines(webhooks(run))
     sections = [part for part in explain(run, verdict) if with_mistakes or part.title != MISTAKES]
-    return [*as_lines(sections), *_chain_lines(run, verdict, sections)]
-
-
-def _chain_lines(run: Run, verdict: Verdict, sections: Iterable[Section]) -> list[str]:
-    """Returns one chain in full: the first of the sections, or else that of what a violated check names."""
+    # One chain is shown in full: the first of the sections, or else that of what a violated check names.
     chain = next((chain for part in sections for chain in part.chains), None)
     if chain is None and run.strikes and not run.members:
         chain = failure_chain(Reasons(run).explainer, run, verdict)
     if chain is None:
-        return []
+        return as_lines(sections)
     headline, *steps = as_text(chain).split("\n")
-    return [f"Why: {headline} These times count from {chain.steps[0].time:.1f} s.", *steps]
+    sections = [replace(part, sentences=tuple(s for s in part.sentences if s != headline)) for part in sections]
+    return [*as_lines(sections), f"Why: {headline} These times count from {chain.steps[0].time:.1f} s.", *steps]

@@ -76,6 +76,7 @@ def test_a_failed_condition_names_its_recorded_cause_and_no_harmless_fault():
     text = said(lost_node())
     assert "because worker-1 lost power" in text.partition("Why: ")[2]
     assert "harmless" not in text
+    assert text.count("worker-1 is NotReady because") == 1
     old = said(without_reasons(lost_node()))
     assert ("`harmless`" in old, "Why: " in old) == (True, False)
 
