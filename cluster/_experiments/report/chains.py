@@ -9,7 +9,7 @@ from __future__ import annotations
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Any, NamedTuple
 
@@ -85,6 +85,8 @@ def chains_of(run: Run, verdict: Verdict, most: int) -> Chains:
     """Returns the run's main chain, and at most `most` others."""
     found = Chains()
     parts = clusters_of(run) if run.members else {HUB: run}
+    if run.members:
+        verdict = replace(verdict, results=())  # what a check names in one cluster would be looked up in another
     for cluster, part in parts.items():
         evidence = evidence_of_run(part)
         if not evidence.has_reasons:
