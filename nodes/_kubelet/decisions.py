@@ -188,7 +188,7 @@ class PodDecisions(NamedTuple):
         return self._saw("created", "bound")
 
     def _manifest(self) -> Triggers:
-        """What a program does by itself goes back to whoever has asked for that program."""
+        """What a program does by itself goes back to the request for that program."""
         return self._saw("created", "spec")
 
     def _deletion(self) -> Triggers:
