@@ -180,19 +180,21 @@ class Proxy:
 
     def service_changed(self, old: Object | None, new: Object | None) -> None:
         changes = self.table.service(old, new)
-        self._record(changes, "Service", new or old or {})
+        self._record(changes, "Service", old, new)
         self._on_changes(changes)
 
     def slice_changed(self, old: Object | None, new: Object | None) -> None:
         changes = self.table.slice(old, new)
         if not all(changes.ready.values()):
             self._host.mark("service-without-endpoints")
-        self._record(changes, "EndpointSlice", new or old or {})
+        self._record(changes, "EndpointSlice", old, new)
         self._on_changes(changes)
 
-    def _record(self, changes: Changes, kind: str, changed: Object) -> None:
+    def _record(self, changes: Changes, kind: str, old: Object | None, new: Object | None) -> None:
+        changed = new or old or {}
         for service, ready in changes.ready.items():
-            record(self._host, routed(service, len(ready), kind, meta.key_of(changed), meta.revision_of(changed)))
+            key, revision = meta.key_of(changed), meta.revision_of(changed)
+            record(self._host, routed(service, len(ready), kind, key, revision, is_gone=new is None))
 
     def _on_changes(self, changes: Changes) -> None:
         for service, ready in changes.ready.items():

@@ -178,6 +178,9 @@ class Causes:
         taint = facts.get("taint") or facts.get("closed", {}).get(name_of(saw.subject))
         if taint and "taints" in saw.aspects:
             return changes.tainting(saw.subject, saw.revision, taint)
+        if tuple(saw.aspects) == ("removed",) and (created := changes.last(saw.subject, saw.revision, "created")):
+            # A watch's handler has only the object's last version, and an object is removed only once.
+            return changes.history_of(created).last(math.inf, "removed")
         return changes.last(saw.subject, saw.revision, *saw.aspects)
 
     def _counted(self, noted: Noted, counted: Counted) -> list[Link]:

@@ -55,6 +55,7 @@ OBJECTS = [
     on(0, "initializing", initContainers=[{"name": "setup", **SLEEP}]),
     on(0, "hooked", {"lifecycle": {"postStart": {"sleep": {"seconds": 25}}}}),
     on(0, "slow", {"lifecycle": {"preStop": {"sleep": {"seconds": 25}}}}),
+    on(0, "forced", {"lifecycle": {"preStop": {"sleep": {"seconds": 25}}}}),
     on(0, "victim", cpu="3"),
     on(0, "killed"),
     on(0, "restarted"),
@@ -78,6 +79,7 @@ FAULTS = {
     "hang": {"pause": "pod:hung"},
     "pause": {"pause": "pod:web"},
     "delete-slow": {"delete": "pod:slow"},
+    "force": {"delete": {"targets": "pod:forced", "grace": "0s"}},
     "delete-stuck": {"delete": "pod:stuck"},
 }
 LATER = [on(1, "homeless"), on(3, "unwelcome"), on(0, "urgent", cpu="3", priorityClassName="high")]
@@ -196,6 +198,7 @@ def test_each_change_by_a_kubelet_or_the_scheduler_has_its_decision(run, decisio
         ("pod/gated", "", SAID["pod-gated"]),
         ("pod/stuck", "power delete-stuck", "stays Terminating"),
         ("pod/slow", "delete-slow", SAID["pod-stopping"]),
+        ("pod/forced", "force", "is gone"),
         ("pod/crasher", "", "before it starts crasher again (CrashLoopBackOff)"),
         ("pod/secretless", "", SAID["container-cannot-start"]),
         ("pod/victim", "", SAID["pod-preempted"]),
@@ -209,7 +212,7 @@ def test_each_change_by_a_kubelet_or_the_scheduler_has_its_decision(run, decisio
         ("service/web", "pause", "was left without a ready endpoint for Service web"),
     ],
 )
-def test_an_answer_names_its_own_faults_among_eleven_at_once(run, explainer, subject, faults, said):
+def test_an_answer_names_its_own_faults_among_twelve_at_once(run, explainer, subject, faults, said):
     seconds = 9.5 if subject == "pod/rebooted" else 6.5
     answer = explainer.explain(subject, at=run.meta.phases["timeline"][0] + seconds)
     assert said in as_text(answer)
