@@ -5,6 +5,7 @@ import json
 import threading
 from contextlib import contextmanager
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -164,7 +165,7 @@ def replaying(scenario, history, timeline, monkeypatch):
     """Serves the page with one finished run, and gives its address."""
     known = runs.Runs(lambda: None)
     known.jobs["r"] = runs.Job(
-        scenario, None, "sim", "", "", None, None, "r", result={"outcome": "holds", "recorded": True}
+        scenario, Path("run"), "sim", "", "", None, None, "r", result={"outcome": "holds", "recorded": True}
     )
     monkeypatch.setattr(operations, "Runs", lambda notify: known)
     monkeypatch.setattr(operations, "recording", lambda folder: (history, timeline))
@@ -190,6 +191,7 @@ def go_to(tab, time):
 def test_chromium_draws_the_groups_and_a_click_names_its_cluster(recorded, history, tmp_path, monkeypatch):
     scenario, run, verdict = recorded
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("cluster._experiments.execution.run_directory.load", lambda folder: (run, None))
     clicked = []
 
     async def branch(id, time, entry):

@@ -6,8 +6,6 @@ operation. A big run has too many. Its page gets the reactions to losses first, 
 
 from __future__ import annotations
 
-from bisect import bisect
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
@@ -20,12 +18,12 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.federation import clusters_of
 from cluster._experiments.why.answer import YOU, Answer, Step
+from cluster._experiments.why.change_times import change_times
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.formats import most_telling
 from cluster._experiments.why.loading import evidence_of_run
 from cluster._experiments.why.main_chain import main_chain
-from cluster._world.decisions.values import CHANGE, DECISION
 
 Chain = dict[str, Any]
 SETTLED = 0.25
@@ -104,30 +102,13 @@ def chains_of(run: Run, verdict: Verdict, most: int) -> Chains:
 
 
 def _states(evidence: Evidence) -> Iterator[_Question]:
-    for subject, times in _turning_points(evidence):
+    for subject, times in change_times(evidence, _CLICKABLE):
         since = times[0]
         for time, following in pairwise(times):
             if following > time + SETTLED:
                 yield _Question(subject, since, following, (time + following) / 2)
                 since = following
         yield _Question(subject, since)
-
-
-def _turning_points(evidence: Evidence) -> Iterator[tuple[str, list[float]]]:
-    """Yields each subject with the times at which its answer may change.
-
-    Faults count too: a node that has lost power is silent before anything is recorded about it."""
-    times: dict[str, list[float]] = defaultdict(list)
-    is_gone: dict[str, bool] = {}
-    for time, _, _, _, event, data in evidence.notes:
-        if event in (DECISION, CHANGE) and data["subject"].startswith(_CLICKABLE):
-            times[data["subject"]].append(time)
-        if event == CHANGE:
-            is_gone[data["subject"]] = "removed" in data["aspects"]
-    edges = sorted(time for fault in evidence.faults for time in (fault.since, fault.until) if time is not None)
-    for subject, own in times.items():
-        end = own[-1] if is_gone.get(subject) else evidence.now
-        yield subject, sorted(own + edges[bisect(edges, own[0]) : bisect(edges, end)])
 
 
 def _failures(evidence: Evidence) -> Iterator[_Question]:

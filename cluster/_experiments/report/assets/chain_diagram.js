@@ -18,7 +18,7 @@ const ChainDiagram = {
     // The margin shows the messages that still arrived before a silence.
     const margin = Math.max((last - first) * 0.12, 0.005);
     this.steps = steps;
-    this.messages = new Set(steps.flatMap((step) => [...this.heard(step, first - margin), ...this.written(step, cluster)]));
+    this.messages = new Set(steps.flatMap((step) => [...this.exchanged(step, first - margin), ...this.written(step, cluster)]));
     this.hosts = new Set(steps.flatMap((step) => [step.host, ...step.peers]));
     for (const i of this.messages) this.hosts.add(this.head.hostNames[m.src[i]]).add(this.head.hostNames[m.dst[i]]);
     SpaceTime.filter.kinds = $("filter-kinds").value = "";
@@ -54,7 +54,7 @@ const ChainDiagram = {
   },
 
   // The messages of the step's kinds between its host and its peers.
-  heard({ host, peers, kinds, time }, since) {
+  exchanged({ host, peers, kinds, time }, since) {
     if (!kinds.length) return [];
     const { m, hosts } = Requests;
     const [own, others] = [hosts.get(host), new Set(peers.map((peer) => hosts.get(peer)))];

@@ -1,0 +1,27 @@
+"""The times at which the answer about a subject may change, for a page that has to ask in advance. Pure."""
+
+from __future__ import annotations
+
+from bisect import bisect
+from collections import defaultdict
+from collections.abc import Iterator
+
+from cluster._experiments.why.evidence import Evidence
+from cluster._world.decisions.values import CHANGE, DECISION
+
+
+def change_times(evidence: Evidence, prefixes: tuple[str, ...]) -> Iterator[tuple[str, list[float]]]:
+    """Yields each subject that has one of the prefixes, with its times in order.
+
+    Faults count too: a node that has lost power is silent before anything is recorded about it."""
+    times: dict[str, list[float]] = defaultdict(list)
+    is_gone: dict[str, bool] = {}
+    for time, _, _, _, event, data in evidence.notes:
+        if event in (DECISION, CHANGE) and data["subject"].startswith(prefixes):
+            times[data["subject"]].append(time)
+        if event == CHANGE:
+            is_gone[data["subject"]] = "removed" in data["aspects"]
+    edges = sorted(time for fault in evidence.faults for time in (fault.since, fault.until) if time is not None)
+    for subject, own in times.items():
+        end = own[-1] if is_gone.get(subject) else evidence.now
+        yield subject, sorted(own + edges[bisect(edges, own[0]) : bisect(edges, end)])
