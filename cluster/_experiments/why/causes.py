@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
+from cluster._base.cluster_names import split
 from cluster._experiments.why.answer import YOU, Message, Step
 from cluster._experiments.why.chain import Link, derived, fault_link
 from cluster._experiments.why.change_index import Write, kind_of, name_of
@@ -55,6 +56,9 @@ class Causes:
         if change.by == "foreign" or change.writer in self.indexes.evidence.foreign:
             step = replace(step, text=f"{text}; this program records no reasons")
             return Link(write, step, origin="foreign", clause=f"{step.host} {text}, for reasons of its own")
+        if cluster := split(change.writer)[0]:
+            step = replace(step, text=f"{text}; it has decided that in the cluster {cluster}")
+            return Link(write, step, origin="foreign", clause=f"{step.host} {text}")
         if implied := self._implied(write):
             return Link(write, step, partial(self.written, implied))
         if component_of(change.writer) == "apiserver" and "created" in change.aspects:
@@ -93,7 +97,7 @@ class Causes:
 
     def _step(self, noted: Noted) -> Step:
         decision, write = noted.decision, noted.write
-        heard = list(self._heard(noted))
+        on_bus = list(self._on_bus(noted))
         return Step(
             # A decision is noted when its write is answered, and by then others may have acted on the write.
             write.time if write else noted.time,
@@ -103,13 +107,13 @@ class Causes:
             decision.subject,
             decision.facts,
             write.change.revision if write else max(decision.revision, 0),
-            peers=tuple(dict.fromkeys(message.sender for message in heard)),
-            kinds=tuple(dict.fromkeys(message.label for message in heard)),
+            peers=tuple(dict.fromkeys(message.sender for message in on_bus)),
+            kinds=tuple(dict.fromkeys(message.label for message in on_bus)),
             waits=decision.waits,
-            messages=(*heard, *self._watched(noted)),
+            messages=(*on_bus, *self._watched(noted)),
         )
 
-    def _heard(self, noted: Noted) -> Iterator[Message]:
+    def _on_bus(self, noted: Noted) -> Iterator[Message]:
         if noted.decision.rule == "raft-pre-vote":
             yield from (Message(voter, noted.host, "raft.prevote-reply") for voter in noted.decision.facts["voters"])
         for trigger in noted.decision.because:

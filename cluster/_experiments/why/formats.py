@@ -36,7 +36,7 @@ def as_data(answer: Answer) -> dict[str, Any]:
 
 
 def as_mermaid(answer: Answer) -> str:
-    """Returns a diagram with a note for each step, and an arrow for each message that a step has heard or missed."""
+    """Returns a diagram with a note for each step, and an arrow for each message that a step has received or missed."""
     ends = [host for step in answer.steps for message in step.messages for host in (message.sender, message.receiver)]
     hosts = dict.fromkeys([*(step.host for step in answer.steps), *ends])
     ids = {host: f"h{number}" for number, host in enumerate(hosts or [YOU])}

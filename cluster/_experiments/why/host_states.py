@@ -19,12 +19,14 @@ def role_state(causes: Causes, role: str, at: float) -> State:
         return State("The store has no leader", [derived(step, (), "foreign", "each replica takes writes on its own")])
     if foreign := _foreign_leader(causes, component, at, takeover.host if takeover else ""):
         return foreign
-    nobody = "The store has no leader" if role == STORE else f"No {component} leads"
+    leaderless = "The store has no leader" if role == STORE else f"No {component} leads"
     if takeover is None:
         waits = _candidates(causes, component, at)
-        return State(nobody, waits=waits) if waits else State(f"The record has no election of a leading {component}")
+        return (
+            State(leaderless, waits=waits) if waits else State(f"The record has no election of a leading {component}")
+        )
     if ended := causes.end_of_leadership(takeover, at):
-        return State(nobody, waits=[*ended, *_candidates(causes, component, at)])
+        return State(leaderless, waits=[*ended, *_candidates(causes, component, at)])
     leads = f"{takeover.host} leads the store" if role == STORE else f"{takeover.host} is the leading {component}"
     if at > takeover.time and (waits := causes.blocked(takeover.host, at)):
         is_new = at < takeover.time + BRIEF

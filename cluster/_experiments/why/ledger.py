@@ -108,7 +108,7 @@ class Ledger:
 
     def _account(self, owner: str) -> _Account:
         if owner not in self._accounts:
-            self._accounts[owner] = _Account(owner, wanted=None if owner else 0)  # nobody replaces a bare pod
+            self._accounts[owner] = _Account(owner, wanted=None if owner else 0)  # a bare pod is not replaced
         return self._accounts[owner]
 
     def _lose(self, account: _Account, write: Write) -> None:

@@ -12,7 +12,7 @@ from dataclasses import replace
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE, Causes
 from cluster._experiments.why.chain import Link, State, derived
-from cluster._experiments.why.change_index import ObjectHistory, kind_of, name_of
+from cluster._experiments.why.change_index import ObjectHistory, Write, kind_of, name_of
 from cluster._experiments.why.host_states import awaiting_role
 from cluster._experiments.why.ledger import LOSSES
 from cluster._experiments.why.processes import kubelet_of
@@ -47,7 +47,7 @@ def object_state(causes: Causes, subject: str, at: float) -> State:
 
 
 def with_consequences(causes: Causes, subject: str, state: State, at: float) -> State:
-    """Adds who waits for the subject, without whatever else they wait for."""
+    """Adds the components that wait for the subject, without whatever else they wait for."""
     waits = [causes.decided(wait) for wait in causes.indexes.decisions.awaiting(subject, at)]
     waits = [replace(wait, causes=lambda: state.links) for wait in waits if state.waits]
     return replace(state, consequences=[*state.consequences, *waits])
@@ -117,7 +117,7 @@ def _pod(causes: Causes, pod: ObjectHistory, at: float) -> State:
     if not readiness.change.aspects["ready"]:
         return _unready_pod(causes, pod, links, at)
     if at > readiness.time and (waits := _awaiting_kubelet(causes, node, f"report on {name}", subject, at)):
-        return State(f"{name} still counts as ready, but nothing is heard of it", placed, waits)
+        return State(f"{name} still counts as ready, but its kubelet is silent", placed, waits)
     if unready := causes.indexes.changes.last(subject, readiness.change.revision - 1, "ready"):
         links = causes.written(unready, readiness)
         return State(f"{name} is ready again on {node}, after it was not ready", links)
@@ -174,25 +174,34 @@ def _unfinished(causes: Causes, pods: Sequence[ObjectHistory], at: float) -> lis
     return [link for pod in list(by_node.values())[:MAX_ALIKE] for link in object_state(causes, pod.subject, at).links]
 
 
+def _readiness_text(workload: ObjectHistory, pods: Sequence[ObjectHistory], at: float) -> str:
+    name, wanted = title(workload.subject), workload.value(at, "spec")
+    ready = sum(_is_serving(pod, at) for pod in pods)
+    if type(wanted) is not int:
+        return f"{name} has {counted(ready, 'ready pod')}"
+    if ready > wanted:
+        return f"{name} has {counted(ready, 'ready pod')} instead of {wanted}"
+    return f"{name} has {ready} of {counted(wanted, 'pod')} ready"
+
+
+def _unreplaced(causes: Causes, owners: Sequence[str], missing: int | None, at: float) -> list[Write]:
+    """A scaling down makes up for a loss too, so only as many count as pods are `missing`, where that is known."""
+    losses = [loss for owner in owners for loss in causes.indexes.ledger.unreplaced(owner, at)]
+    return losses if missing is None else losses[: max(0, missing)]
+
+
 def _workload(causes: Causes, workload: ObjectHistory, at: float) -> State:
     subject, indexes = workload.subject, causes.indexes
     owned = indexes.changes.descendants(subject, at)
     pods = [each for each in owned if kind_of(each.subject) == "Pod"]
     active = [pod for pod in pods if not pod.last(at, *LOSSES)]
     owners = [subject, *(each.subject for each in owned if kind_of(each.subject) in _WORKLOADS)]
-    ready, wanted = sum(_is_serving(pod, at) for pod in pods), workload.value(at, "spec")
-    losses = [loss for owner in owners for loss in indexes.ledger.unreplaced(owner, at)]
-    if type(wanted) is int:
-        text = f"{title(subject)} has {ready} of {counted(wanted, 'pod')} ready"
-        if ready > wanted:
-            text = f"{title(subject)} has {counted(ready, 'ready pod')} instead of {wanted}"
-        losses = losses[: max(0, wanted - len(active))]
-    else:
-        text = f"{title(subject)} has {counted(ready, 'ready pod')}"
-        wanted = len(active)
+    text, replicas = _readiness_text(workload, pods, at), workload.value(at, "spec")
+    missing = replicas - len(active) if type(replicas) is int else None
+    losses = _unreplaced(causes, owners, missing, at)
     request = workload.last(at, "created", "spec") or workload.latest(at)
     is_unseen = all(each.latest(at).change.revision < request.change.revision for each in owned)
-    if is_unseen or losses or len(active) != wanted:
+    if is_unseen or losses or missing:
         waits = awaiting_role(causes, _MANAGER, f"act on {title(subject)}", subject, at)
         if waits:
             return State(f"{text}, and waits", causes.written(*(losses[:MAX_ALIKE] or [request])), waits)
@@ -200,7 +209,12 @@ def _workload(causes: Causes, workload: ObjectHistory, at: float) -> State:
         return State(f"{text}, and waits", waits=waits)
     if waits := _unfinished(causes, pods if losses else active, at):
         return State(text, waits=waits)
-    newest = max(active or pods, key=lambda pod: pod.writes[0].change.revision, default=None)
+    return _settled(causes, text, request, active or pods, at)
+
+
+def _settled(causes: Causes, text: str, request: Write, pods: Sequence[ObjectHistory], at: float) -> State:
+    """A workload that waits for nothing is explained by its last change, or by its newest pod if that came later."""
+    newest = max(pods, key=lambda pod: pod.writes[0].change.revision, default=None)
     if newest is None or newest.writes[0].change.revision < request.change.revision:
         return State(text, causes.written(request))
     links = causes.written(newest.writes[0], newest.last(at, "bound"))

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
+from cluster._base.cluster_names import split
 from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.why.decision_index import STORE, DecisionIndex, Noted
 from cluster._experiments.why.evidence import Fault
@@ -87,7 +88,7 @@ class Obstacles:
                 hits.longest = max(hits.longest, hit.seconds)
 
     def behind(self, host: str, silence: Silence, span: Span) -> list[Obstacle]:
-        """Returns why `host` has not heard the peer within the span."""
+        """Returns why `host` got no message from the peer within the span."""
         if not span.seconds:
             span = instant(span.until)
         if silence.through_store and component_of(silence.peer) != "apiserver":
@@ -100,11 +101,12 @@ class Obstacles:
             found = _fewest(span, self._on_link(host, silence, span))
         if silence.through_store:
             found = found or self._of_apiservers(span)
-        return found or self._of_clocks((host, silence.peer), span)
+        return found
 
     def of_client(self, host: str, span: Span) -> list[Obstacle]:
         """Returns what keeps the host from acting through the API, whether or not it could note that."""
-        groups = [[*self._downtimes(host, span), *self._isolation(host)], list(self.waits(host, span))]
+        waits = [each for each in self.waits(host, span) if not _is_for_another_cluster(each)]
+        groups = [[*self._downtimes(host, span), *self._isolation(host)], waits]
         return _fewest(span, [[each for each in group if each.span.seconds > BRIEF] for group in groups])
 
     def of_request(self, client: str, span: Span) -> list[Obstacle]:
@@ -171,11 +173,6 @@ class Obstacles:
         found = [self.of_client(server, span) for server in self._processes.of_component("apiserver")]
         return [obstacle for obstacles in found for obstacle in obstacles] if all(found) else []
 
-    def _of_clocks(self, hosts: Sequence[str], span: Span) -> list[Obstacle]:
-        """Timers run on monotonic clocks, which a jump does not move."""
-        faults = [fault for host in hosts for fault in self._processes.faults_on(host, *span, "clock moved")]
-        return [Obstacle(span, fault) for fault in faults if fault.action == "clockDrift"]
-
     def _downtimes(self, host: str, span: Span, kind: str = "") -> Iterator[Obstacle]:
         for downtime in self._processes.downtimes(host, *span):
             is_final = kind in LEADERS_MESSAGES and not downtime.is_pause
@@ -227,6 +224,13 @@ class Obstacles:
                 continue
             if any(noted.since <= span.until and span.since <= noted.until + hits.longest for noted in hits.spans):
                 yield Obstacle(hits.span, hits)
+
+
+def _is_for_another_cluster(obstacle: Obstacle) -> bool:
+    """A host of a federation that cannot reach another cluster still works in its own."""
+    triggers = obstacle.cause.decision.because if isinstance(obstacle.cause, Noted) else ()
+    peers = [trigger.peer for trigger in triggers if isinstance(trigger, Silence)]
+    return bool(peers) and all(split(peer)[0] for peer in peers)
 
 
 def _is_of(hits: Hits, pattern: str) -> bool:

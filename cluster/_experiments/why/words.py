@@ -13,26 +13,26 @@ from cluster._world.hindrances import Hindrance
 
 _MAX_LISTED = 3
 _EFFECTS: Mapping[EffectKind, str] = {
-    "powered off": "{who} lost power",
-    "removed": "{who} {was} removed",
-    "ended": "{who} {was} killed",
-    "stopped": "{who} {was} paused",
-    "evicted": "{who} {was} evicted",
-    "cordoned": "{who} {was} cordoned",
-    "deleted": "{who} {was} deleted",
-    "joined": "{who} joined",
-    "made leader": "the leadership was moved to {who}",
-    "strained": "{who} {was} put under stress",
-    "clock moved": "the clock of {who} was wrong",
-    "disk slowed": "the disk of {who} was slow",
-    "disk failing": "the disk of {who} failed",
-    "damaged": "the disk of {who} was damaged",
-    "wiped": "the disk of {who} was wiped",
-    "stale": "{who} served stale data",
-    "events missed": "{who} left out watch events",
-    "refusing": "{who} {was} made to refuse or delay requests",
-    "lossy": "messages of {who} were lost",
-    "slowed": "messages of {who} were delayed",
+    "powered off": "{names} lost power",
+    "removed": "{names} {was} removed",
+    "ended": "{names} {was} killed",
+    "stopped": "{names} {was} paused",
+    "evicted": "{names} {was} evicted",
+    "cordoned": "{names} {was} cordoned",
+    "deleted": "{names} {was} deleted",
+    "joined": "{names} joined",
+    "made leader": "the leadership was moved to {names}",
+    "strained": "{names} {was} put under stress",
+    "clock moved": "the clock of {names} was wrong",
+    "disk slowed": "the disk of {names} was slow",
+    "disk failing": "the disk of {names} failed",
+    "damaged": "the disk of {names} was damaged",
+    "wiped": "the disk of {names} was wiped",
+    "stale": "{names} served stale data",
+    "events missed": "{names} left out watch events",
+    "refusing": "{names} {was} made to refuse or delay requests",
+    "lossy": "messages of {names} were lost",
+    "slowed": "messages of {names} were delayed",
 }
 _CHANGES: Mapping[Aspect, str] = {
     "created": "created {it}",
@@ -75,25 +75,27 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
         return _cut_clause(cuts)
     targets = {effect.kind: effect.targets for effect in fault.effects}
     if "cordoned" in targets and "evicted" in targets:
-        return _about(targets["cordoned"], "{who} {was} drained")
-    if fault.action == "idle" and "ended" in targets:
-        return _about(targets["ended"], "{who} {was} made to run nothing")
+        return _about(targets["cordoned"], "{names} {was} drained")
     for kind, words in _EFFECTS.items():
-        effects = [effect for effect in fault.effects if effect.kind == kind]
-        if kind in ON_LINKS and effects:
-            names = _smallest_side(effects)
-        else:
-            names = [target for effect in effects for target in effect.targets]
-        if kind in ("powered off", "removed", "joined", "clock moved"):  # these also name the machine's hosts
-            names = [name for name in names if machines.get(name) not in names and not name.startswith(POD)] or names
-        if names:
+        if names := _targets(fault, kind, machines):
             return _about(names, words)
     return f"you injected the fault `{fault.text}`"
 
 
+def _targets(fault: Fault, kind: EffectKind, machines: Mapping[str, str]) -> list[str]:
+    effects = [effect for effect in fault.effects if effect.kind == kind]
+    if kind in ON_LINKS and effects:
+        names = _smallest_side(effects)
+    else:
+        names = [target for effect in effects for target in effect.targets]
+    if kind in ("powered off", "removed", "joined", "clock moved"):  # these also name the machine's hosts
+        names = [name for name in names if machines.get(name) not in names and not name.startswith(POD)] or names
+    return names
+
+
 def _about(targets: Sequence[str], words: str) -> str:
     names = list(dict.fromkeys(map(name_of, targets)))
-    return words.format(who=listed(names), was="was" if len(names) == 1 else "were")
+    return words.format(names=listed(names), was="was" if len(names) == 1 else "were")
 
 
 def _smallest_side(effects: Sequence[Effect]) -> list[str]:
@@ -107,7 +109,7 @@ def _cut_clause(cuts: Sequence[Effect]) -> str:
         return "the network was partitioned"
     near = _smallest_side(cuts)
     (far,) = sides - {tuple(near)}
-    clause = _about(near, "{who} {was} cut off")
+    clause = _about(near, "{names} {was} cut off")
     return f"{clause} from {listed(far)}" if 0 < len(far) < _MAX_LISTED else clause
 
 
