@@ -127,6 +127,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.trees": ("cluster._base.durable",),
     "cluster._base.errors": (),
     "cluster._base.libraries": (),
+    "cluster._base.printable": (),
     "cluster._base.program": (),
     "cluster._base.framing": (),
     "cluster._base.addresses": ("cluster._base.errors",),
@@ -241,6 +242,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._experiments.why": ("cluster._experiments.history", "cluster._base.units", *API, *GROUND),
     "cluster._experiments.report": (
+        "cluster._base.printable",
         "cluster._world.raft_summary",
         "cluster._experiments.why",
         "cluster._base.address_plan",
@@ -284,6 +286,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._base.units",
     ),
     "cluster._experiments.survival": (
+        "cluster._base.printable",
         "cluster._base.address_plan",
         "cluster._base.config",
         "cluster._base.documents",
