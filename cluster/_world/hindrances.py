@@ -61,5 +61,6 @@ class Hindrances:
         if now < series.covered_until:
             return
         covers = min(max(SHORTEST, (now - series.since) / 2), LONGEST)
-        self._note(HINDERED, Hindrance(*key, seconds, series.hits, covers)._asdict())
+        hit = {"rule": rule, "how": how, "src": src, "dst": dst, "kind": kind}
+        self._note(HINDERED, {**hit, "seconds": seconds, "hits": series.hits, "covers": covers})
         series.covered_until, series.hits = now + covers, 0

@@ -2,7 +2,7 @@
 
 A record is an array [time, lamport, host, boot, event, data...]:
 
-    send     [t, lamport, host, boot, "send", kind, peer, id, corr, size]  and Raft's numbers (raft_summary.py)
+    send     [t, lamport, host, boot, "send", kind, peer, id, corr, size]
     deliver  [t, lamport, host, boot, "deliver", kind, peer, peer's boot, id]
     drop     [t, lamport, host, boot, "drop", kind, peer, id, rule]        `rule`: by which it was dropped, or why
     others   [t, lamport, host, boot, event, {...}]     boot, crash, exit, role, ... (`Host.note`)
@@ -24,6 +24,8 @@ from cluster._world.wire import WireError, pack, unpack
 Record = tuple[Any, ...]
 
 SEND, DELIVER, DROP = "send", "deliver", "drop"
+RAFT = "raft"
+"""This note has the numbers of the Raft message that its host sends next (raft_summary.py)."""
 
 JOURNAL_SPOOLING: Spooling[Record] = Spooling(itemgetter(4), in_memory=131_072, block=8192)
 """A long journal is kept in a temporary file, by event. A record takes about 220 bytes in memory, and 20 there."""
@@ -32,8 +34,8 @@ JOURNAL_SPOOLING: Spooling[Record] = Spooling(itemgetter(4), in_memory=131_072, 
 def notes(records: Sequence[Record]) -> Sequence[Record]:
     """Returns the records that are not about messages."""
     if isinstance(records, Spool):
-        return records.with_keys(AllBut((SEND, DELIVER, DROP)))
-    return tuple([record for record in records if len(record) == 6])
+        return records.with_keys(AllBut((SEND, DELIVER, DROP, RAFT)))
+    return tuple([record for record in records if len(record) == 6 and record[4] != RAFT])
 
 
 class Digest:

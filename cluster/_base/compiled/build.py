@@ -26,7 +26,8 @@ from cluster._base.compiled import LIBRARY, MANIFEST, PLAIN, ROOT, SUFFIX, VARIA
 
 CORES = {
     "cluster/_kubernetes/api": "walkers",
-    "cluster/_world": "raft_summary rpc rpc_batching ruleset stream wire",
+    "cluster/_world": "hindrances raft_summary rpc rpc_batching ruleset stream wire",
+    "cluster/_world/decisions": "failed_requests",
     "cluster/_world/sim": "disk host loop owner",
     "store": "codec duties member",
     "store/client": "client requests router",

@@ -24,6 +24,7 @@ from cluster._world.journal import Record
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.journal import journal_files
 from cluster._world.proc.layout import Layout
+from cluster._world.raft_summary import Summaries
 
 Flags = Mapping[str, Any]
 """The options of `logs`. `tail` is -1 for all records, and `since` has seconds or None."""
@@ -70,7 +71,8 @@ def print_journal_of_run(place: Path, flags: Flags) -> int:
     wanted = _filter_of(flags, {record[2] for record in run.records}, place)
     since = 0.0 if flags["since"] is None else run.meta.seconds - flags["since"]
     body_of = ReplayedBodies(place, run, wanted, since).body_of if flags["bodies"] else None
-    records: Iterable[Record] = (r for r in run.records if wanted.has_host(r[2]) and wanted.has_record(r))
+    joined = Summaries().join(run.records)
+    records: Iterable[Record] = (r for r in joined if wanted.has_host(r[2]) and wanted.has_record(r))
     if run.meta.world != "sim":
         records = sorted(records, key=itemgetter(0))
     _print_past(records, Lines(wanted, body_of, True, "{:.6f}".format), flags, run.meta.seconds, place)

@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster._base.cluster_names import HUB, cluster_of, in_world, split
 from cluster._experiments.history.run import Run
-from cluster._world.journal import Record
+from cluster._world.journal import RAFT, Record
 
 UP, DOWN, PAUSED = "up", "down", "paused"
 _CHANGES: Mapping[str, str] = {"boot": UP, "crash": DOWN, "exit": DOWN, "pause": PAUSED, "resume": UP}
@@ -98,7 +98,7 @@ def _add_record(host: HostTimeline, record: Record) -> None:
             _add_log_terms(host, time, data.get("terms"))
     elif event == "cached" and type(data.get("revision")) is int:
         host.cached.append((time, data["revision"], record[1]))
-    elif event != "write":
+    elif event not in ("write", RAFT):
         host.notes.append((time, event, data))
 
 

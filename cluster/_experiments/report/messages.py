@@ -12,7 +12,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from cluster._base.spool import Spool
-from cluster._world.journal import DELIVER, DROP, SEND, Record
+from cluster._world.journal import DELIVER, DROP, RAFT, SEND, Record
+from cluster._world.raft_summary import Summaries
 
 Key = tuple[str, int, int]
 """Sender, boot of the sender, id of the message."""
@@ -70,7 +71,7 @@ def match_messages(records: Iterable[Record]) -> list[Message]:
     traces: dict[Key, _MessageTrace] = {}
     drops: list[Record] = []
     deliveries: list[Record] = []
-    for record in records:
+    for record in Summaries().join(records):
         event = record[4]
         if event == SEND:
             time, lamport, src, boot, _, kind, dst, id, corr, size = record[:10]
@@ -100,7 +101,8 @@ def match_in_parts(records: Sequence[Record], size: int) -> Iterator[list[Messag
     later: list[Record] = []
     for start in reversed(range(0, len(records), size)):
         # A spool keeps the blocks that it has read last, and they are not needed again.
-        part = (records.snapshot() if isinstance(records, Spool) else records)[start : start + size]
+        journal = records.snapshot() if isinstance(records, Spool) else records
+        part = journal[start : start + size]
         sent = {(r[2], r[6], r[7], r[5]) for r in part if r[4] == SEND}
         own: list[Record] = []
         others: list[Record] = []
@@ -111,6 +113,8 @@ def match_in_parts(records: Sequence[Record], size: int) -> Iterator[list[Messag
                 is_earlier = r[4] == DROP and sent.isdisjoint(((r[2], r[6], r[7], r[5]), (r[6], r[2], r[7], r[5])))
             (others if is_earlier and start else own).append(r)
         later = others
+        if start and part[0][4] == SEND and journal[start - 1][4] == RAFT:
+            own.insert(0, journal[start - 1])
         yield match_messages(own)
 
 

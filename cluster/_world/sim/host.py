@@ -17,7 +17,7 @@ from cluster._world.disk_faults import DiskFaultInjector
 from cluster._world.faults import Link
 from cluster._world.hindrances import Hindrances
 from cluster._world.host import Address, Envelope, Host, Receiver, Refusal, ignore_mark, power_of
-from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, SEND, Digest, Record
+from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, RAFT, SEND, Digest, Record
 from cluster._world.raft_summary import SUMMARY_FIELDS, raft_summary
 from cluster._world.refusals import Refusals
 from cluster._world.ruleset import RuleSet
@@ -315,7 +315,9 @@ class SimBus:
         boot.lamport = lamport = boot.lamport + 1
         now, name, number = self._loop.now, host.name, boot.number
         sent: Record = (now, lamport, name, number, _SEND, kind, dst, id, corr, len(data))
-        network.record(sent + raft_summary(kind, body) if kind in SUMMARY_FIELDS else sent)
+        if kind in SUMMARY_FIELDS:
+            network.record((now, lamport, name, number, RAFT, {"sent": raft_summary(kind, body)}))
+        network.record(sent)
         if network.tap is not None:
             network.tap(sent, data)
         wire = host.links.get(dst) or network.wire(host, dst)

@@ -154,7 +154,7 @@ def test_the_fields_of_rafts_messages_have_their_own_names(cls):
     values = {field.name: True if hints[field.name] is bool else 10 + n for n, field in enumerate(fields(cls))}
     others = {"entries": (Entry(1, 1, b""),) * 2, "configuration": Configuration(("a",)), "data": b"x"}
     kind, body = message_body(cls(**{name: others.get(name, value) for name, value in values.items()}))
-    assert raft_summary(kind, body) == tuple({**values, "entries": 2}[name] for name in SUMMARY_FIELDS[kind])
+    assert raft_summary(kind, body) == [{**values, "entries": 2}[name] for name in SUMMARY_FIELDS[kind]]
     shown = json.loads(body_text(kind, pack(body)))
     for name in set(FIELDS[kind].split()) - {*others, "chunk"}:
         assert shown[name] == values[name]

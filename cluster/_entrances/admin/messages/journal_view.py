@@ -6,7 +6,7 @@ import asyncio
 import heapq
 import os
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from operator import itemgetter
 from pathlib import Path
@@ -18,6 +18,7 @@ from cluster._world.proc.journal import JournalFile, journal_files
 from cluster._world.proc.journal_tail import JournalTail
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.os_process import many_files
+from cluster._world.raft_summary import Summaries
 
 POLL = 0.2
 """Seconds between two looks for new records."""
@@ -32,6 +33,7 @@ class JournalView:
         self._folder = layout.world.root / "journal"
         self._wanted = wanted
         self._tail = JournalTail()
+        self._summaries = Summaries()
         self._files = self._follow()
         self.skipped: list[str] = []
         """The hosts that had filled a whole file between the last two looks, which is therefore left out."""
@@ -41,13 +43,16 @@ class JournalView:
         self._tail.follow(file.path for file in files if file.last)
         return files
 
+    def _chosen(self, records: Iterable[Record]) -> Iterator[Record]:
+        return filter(self._wanted.has_record, self._summaries.join(records))
+
     def earlier(self) -> Iterator[Record]:
         """Yields the records from before this view was opened, by time. Call it before `later`."""
         paths: dict[str, list[Path]] = defaultdict(list)
         for file in self._files:
             paths[file.host].append(file.path)
         ends = self._tail.positions()
-        journals = [filter(self._wanted.has_record, _read(of_host, ends)) for of_host in paths.values()]
+        journals = [self._chosen(_read(of_host, ends)) for of_host in paths.values()]
         return heapq.merge(*journals, key=_TIME)
 
     async def later(self, capture: Capture | None) -> list[Record]:
@@ -55,7 +60,7 @@ class JournalView:
         before, self._files = self._files, self._follow()
         filled = Counter(file.host for file in set(self._files).difference(before) if not file.last)
         self.skipped = [host for host, count in filled.items() if count > 1]
-        records = sorted(filter(self._wanted.has_record, self._tail.read()), key=_TIME)
+        records = sorted(self._chosen(self._tail.read()), key=_TIME)
         await asyncio.sleep(POLL)
         if capture is not None:
             capture.drain()

@@ -22,7 +22,7 @@ import zmq
 from cluster._base.errors import UsageError
 from cluster._world.faults import Corrupt, Link
 from cluster._world.host import Address, Envelope, Receiver, Refusal
-from cluster._world.journal import DELIVER, SEND
+from cluster._world.journal import DELIVER, RAFT, SEND
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.transport.curve_auth import OVERHEAD, CurveAuth, SocketAuth
 from cluster._world.proc.transport.curve_keys import KeyPair
@@ -134,8 +134,10 @@ class ZmqBus(LocalEnd):
         if self._closed:
             return id
         if journal.messages:
-            sent = (network.time(), lamport, self._name, self._boot, SEND, kind, dst, id, corr, len(frame))
-            journal.add(sent + raft_summary(kind, body) if kind in SUMMARY_FIELDS else sent)
+            now = network.time()
+            if kind in SUMMARY_FIELDS:
+                journal.add((now, lamport, self._name, self._boot, RAFT, {"sent": raft_summary(kind, body)}))
+            journal.add((now, lamport, self._name, self._boot, SEND, kind, dst, id, corr, len(frame)))
         if network.cell[0] != network.version:
             network.catch_up()
         if network.taps:

@@ -6,7 +6,10 @@ import re
 import pytest
 
 from cluster._entrances.cli.main import main
+from cluster._experiments.execution.runner import simulate
 from cluster._experiments.report import column_codec, page_data
+from cluster._experiments.report.messages import match_in_parts
+from cluster._experiments.scenario import files
 from cluster._world.journal import frame
 from cluster._world.proc.layout import Layout
 
@@ -19,8 +22,10 @@ timeline: [wait: 1s]
 checks: [one-leader-per-term]
 """
 RECORDS = [
-    (1.0, 1, "store-1", 1, "send", "raft.prevote", "store-0", 1, 0, 4, 3, 17, 2),
-    (2.0, 2, "store-0", 1, "send", "raft.prevote-reply", "store-1", 1, 0, 4, 2, False),
+    (1.0, 1, "store-1", 1, "raft", {"sent": [3, 17, 2]}),
+    (1.0, 1, "store-1", 1, "send", "raft.prevote", "store-0", 1, 0, 4),
+    (2.0, 2, "store-0", 1, "raft", {"sent": [2, False]}),
+    (2.0, 2, "store-0", 1, "send", "raft.prevote-reply", "store-1", 1, 0, 4),
     (3.0, 3, "store-1", 1, "send", "raft.vote", "store-2", 2, 0, 4),  # as earlier releases wrote it
     (4.0, 1, "store-2", 1, "boot", {}),
 ]
@@ -114,3 +119,11 @@ def test_a_replay_gives_the_bodies_of_a_simulated_run(tmp_path, monkeypatch, cap
     (tmp_path / "run" / "run.json").write_text(json.dumps(summary))
     assert main(words) == 1
     assert "the replay differs" in capsys.readouterr().err
+
+
+def test_a_send_has_ten_fields_and_raft_has_its_numbers_in_parts_of_any_size(tmp_path):
+    (tmp_path / "short.yaml").write_text(SCENARIO)
+    records = list(simulate(files.load(tmp_path / "short.yaml"), 0).records)
+    assert {len(record) for record in records if record[4] == "send"} == {10}
+    of_raft = [each for part in match_in_parts(records, 7) for each in part if each.kind.startswith("raft.")]
+    assert of_raft and all(each.summary for each in of_raft)
