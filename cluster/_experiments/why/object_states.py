@@ -53,6 +53,10 @@ def with_consequences(causes: Causes, subject: str, state: State, at: float) -> 
     return replace(state, consequences=[*state.consequences, *waits])
 
 
+def _of_kinds(objects: Sequence[ObjectHistory], *kinds: str) -> list[ObjectHistory]:
+    return [history for history in objects if kind_of(history.subject) in kinds]
+
+
 def _awaiting_kubelet(causes: Causes, node: str, work: str, subject: str, at: float) -> list[Link]:
     kubelet = kubelet_of(node)
     blocked = causes.blocked(kubelet, at) if node else []
@@ -90,7 +94,7 @@ def _terminating(causes: Causes, history: ObjectHistory, at: float) -> State:
     waits = waits or causes.holding(subject, at)
     if not waits and (finalizers := history.value(at, "deleting")):
         text = f"keeps {name} until its finalizers are removed: {listed(finalizers)}"
-        contents = [each for each in causes.indexes.changes.descendants(subject, at) if kind_of(each.subject) == "Pod"]
+        contents = _of_kinds(causes.indexes.changes.descendants(subject, at), "Pod")
         step = Step(at, last.apiserver, text, "awaits-finalizers", subject, waits=True)
         waits = [derived(step, _unfinished(causes, contents, at) if kind_of(subject) != "Pod" else ())]
     verb = "stays" if waits else "is"
@@ -193,9 +197,9 @@ def _unreplaced(causes: Causes, owners: Sequence[str], missing: int | None, at: 
 def _workload(causes: Causes, workload: ObjectHistory, at: float) -> State:
     subject, indexes = workload.subject, causes.indexes
     owned = indexes.changes.descendants(subject, at)
-    pods = [each for each in owned if kind_of(each.subject) == "Pod"]
+    pods = _of_kinds(owned, "Pod")
     active = [pod for pod in pods if not pod.last(at, *LOSSES)]
-    owners = [subject, *(each.subject for each in owned if kind_of(each.subject) in _WORKLOADS)]
+    owners = [subject, *(each.subject for each in _of_kinds(owned, *_WORKLOADS))]
     text, replicas = _readiness_text(workload, pods, at), workload.value(at, "spec")
     missing = replicas - len(active) if type(replicas) is int else None
     losses = _unreplaced(causes, owners, missing, at)
@@ -224,7 +228,7 @@ def _settled(causes: Causes, text: str, request: Write, pods: Sequence[ObjectHis
 def service_state(causes: Causes, subject: str, at: float) -> State:
     """Its waits say why requests can fail: it has no endpoints, or lists one on a machine that is off."""
     changes, decisions = causes.indexes.changes, causes.indexes.decisions
-    slices = [each for each in changes.descendants(subject, at) if kind_of(each.subject) == "EndpointSlice"]
+    slices = _of_kinds(changes.descendants(subject, at), "EndpointSlice")
     if not slices:
         service = changes.named(subject, at)
         return State(f"{title(subject)} exists", causes.written(service.latest(at) if service else None))
