@@ -79,7 +79,7 @@ const Chains = {
     this.ask({ subject: `op/${earlier.length}`, cluster }, null);
   },
 
-  // The roles for which hosts are elected, with those who hold them at a time.
+  // The roles for which hosts are elected, with their holders at a time.
   roles(time) {
     const leading = State.members(time).filter((member) => member.role === "leader");
     const stores = (Raft.roles ? Raft.blocks : []).map(({ cluster }) => ["store", cluster, leading.filter((member) => member.cluster === cluster).map(({ name }) => name)]);
