@@ -126,4 +126,5 @@ def test_a_send_has_ten_fields_and_raft_has_its_numbers_in_parts_of_any_size(tmp
     records = list(simulate(files.load(tmp_path / "short.yaml"), 0).records)
     assert {len(record) for record in records if record[4] == "send"} == {10}
     of_raft = [each for part in match_in_parts(records, 7) for each in part if each.kind.startswith("raft.")]
-    assert of_raft and all(each.summary for each in of_raft)
+    assert of_raft
+    assert all(each.summary for each in of_raft)
