@@ -370,8 +370,9 @@ class Member:
         self._leads = change.term if leads else 0
         if leads:
             self.term_guard.start_term(change.term)
-        role = {"term": change.term, "role": str(change.role), "leader": change.leader}
-        self.host.note("role", {**role, "explained": type(self.node) is Node})  # a student's Raft gives no reasons
+        explained = type(self.node) is Node  # a student's Raft gives no reasons
+        role = {"term": change.term, "role": str(change.role), "leader": change.leader, "explained": explained}
+        self.host.note("role", role)
         self.role_changed_at = self._now()
         self._maintenance.on_role_change(leads, self.role_changed_at)
 

@@ -6,7 +6,6 @@ The first hit is noted at once. Later notes are also written by hits, so no time
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple
 
 HINDERED = "hindered"
@@ -35,11 +34,11 @@ class Hindrance(NamedTuple):
     covers: float = SHORTEST
 
 
-@dataclass(slots=True)
 class _Series:
-    since: float
-    covered_until: float
-    hits: int = 0
+    def __init__(self, since: float) -> None:
+        self.since = since
+        self.covered_until = since
+        self.hits = 0
 
 
 class Hindrances:
@@ -48,15 +47,16 @@ class Hindrances:
     def __init__(self, note: Callable[[str, dict[str, Any]], None], now: Callable[[], float]) -> None:
         self._note = note
         self._now = now
-        self._series: dict[tuple[str, How, str, str, str], _Series] = {}
+        self._series: dict[tuple[str, ...], _Series] = {}
 
     def add(self, rule: str, how: How, src: str, dst: str, kind: str, seconds: float = 0.0) -> None:
-        key, now = (rule, how, src, dst, kind), self._now()
+        key: tuple[str, ...] = (rule, how, src, dst, kind)
+        now = self._now()
         series = self._series.get(key)
         if series is None:
             if len(self._series) >= MAX_SERIES:
                 self._series.clear()
-            series = self._series[key] = _Series(now, now)
+            series = self._series[key] = _Series(now)
         series.hits += 1
         if now < series.covered_until:
             return

@@ -30,11 +30,14 @@ def raft_summary(kind: str, body: Any) -> list[Any]:
     """Returns the values of the kind's `SUMMARY_FIELDS`, or nothing if the body is not one of Raft's."""
     if type(body) is not tuple:
         return []
+    fields: tuple[Any, ...] = body  # compiled code then indexes it directly
     if kind == "raft.append":
-        if len(body) != 6 or type(body[5]) is not list:
+        if len(fields) != 6 or type(fields[5]) is not list:
             return []
-        return [body[0], body[1], body[2], body[3], len(body[5])]
-    return list(body[: len(SUMMARY_FIELDS[kind])])
+        return [fields[0], fields[1], fields[2], fields[3], len(fields[5])]
+    if kind == "raft.append-reply" and len(fields) >= 3:  # nearly all others, at a third of the cost of a slice
+        return [fields[0], fields[1], fields[2]]
+    return list(fields[: len(SUMMARY_FIELDS[kind])])
 
 
 class Summaries:

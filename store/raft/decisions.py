@@ -6,6 +6,7 @@ after its first commit, and neither does a campaign that fails as the one before
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any
 
 from cluster._world.decisions.values import Decision, Earlier, Silence, Started, Trigger
@@ -22,6 +23,11 @@ _STALL = 0.5
 def _decide(state: State, rule: str, facts: dict[str, Any], *because: Trigger) -> Earlier:
     """Returns the trigger by which later decisions refer to this one."""
     state.reasons.decisions.append(Decision(_LEADERSHIP, rule, {"term": state.term, **facts}, because))
+    return _earlier(rule)
+
+
+@cache
+def _earlier(rule: str) -> Earlier:
     return Earlier("", _LEADERSHIP, rule)
 
 

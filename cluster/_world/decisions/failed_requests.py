@@ -6,7 +6,7 @@ the store, which waits for a majority.
 
 from __future__ import annotations
 
-from typing import Literal, NamedTuple, Protocol
+from typing import Literal, Protocol
 
 from cluster._base.errors import StatusError
 from cluster._world.decisions.values import Decision, Earlier, Silence, record
@@ -24,10 +24,11 @@ class Caller(Protocol):
     host: Host
 
 
-class _Failure(NamedTuple):
-    symptom: Symptom
-    kind: str
-    since: float
+class _Failure:
+    def __init__(self, symptom: Symptom, kinds: str, since: float) -> None:
+        self.symptom = symptom
+        self.kinds = kinds
+        self.since = since
 
 
 def symptom_of(error: StatusError) -> Symptom:
@@ -54,10 +55,10 @@ class FailedRequests:
         now = self._caller.host.clock.monotonic()
         self.is_failing = True
         self._noted.add((server, symptom))
-        self._failures[server] = _Failure(symptom, kind, now - seconds)
+        self._failures[server] = _Failure(symptom, f"{kind}*", now - seconds)
         failures = sorted(self._failures.items())
         symptoms = {name: failure.symptom for name, failure in failures}
-        silences = tuple(Silence(name, f"{failure.kind}*", round(now - failure.since, 3)) for name, failure in failures)
+        silences = tuple([Silence(name, failure.kinds, round(now - failure.since, 3)) for name, failure in failures])
         wait = Decision(_SUBJECT, FAILING.rule, {"servers": symptoms}, silences, waits=True)
         record(self._caller.host, wait)
 

@@ -43,6 +43,7 @@ _new: Final = tuple.__new__
 _Envelope: Final = Envelope
 _SEND: Final = SEND
 _DELIVER: Final = DELIVER
+_RAFT: Final = RAFT
 _MAX_FRAME: Final = MAX_FRAME
 
 
@@ -316,7 +317,7 @@ class SimBus:
         now, name, number = self._loop.now, host.name, boot.number
         sent: Record = (now, lamport, name, number, _SEND, kind, dst, id, corr, len(data))
         if kind in SUMMARY_FIELDS:
-            network.record((now, lamport, name, number, RAFT, {"sent": raft_summary(kind, body)}))
+            network.record((now, lamport, name, number, _RAFT, {"sent": raft_summary(kind, body)}))
         network.record(sent)
         if network.tap is not None:
             network.tap(sent, data)
