@@ -67,23 +67,49 @@ def configuration_of(body: Any) -> Configuration:
 
 
 def _encode_append(m: Append) -> Any:
-    return (m.term, m.prev_index, m.prev_term, m.commit, m.round, _rows(m.entries))
+    return (m.term, m.prev_index, m.prev_term, m.commit, m.round, _rows(m.entries) if m.entries else [])
 
 
 def _encode_append_reply(m: AppendReply) -> Any:
     return (m.term, m.index, m.rejected, m.hint_index, m.hint_term, m.round, m.src_id)
 
 
-def _decode_append_reply(src: str, dst: str, body: Any) -> AppendReply:
-    _APPEND_REPLY.check(body)
+def _is_append(body: Any) -> bool:
+    """Accepts what `_APPEND` does, without its loop, since most of all messages are appends and their replies."""
+    if type(body) is not list or len(body) != 6:
+        return False
+    term, prev_index, prev_term, commit, round, rows = body
+    if not type(term) is type(prev_index) is type(prev_term) is type(commit) is type(round) is int:
+        return False
+    return type(rows) is list and term >= 0 and prev_index >= 0 and prev_term >= 0 and commit >= 0 and round >= 0
+
+
+def _is_append_reply(body: Any) -> bool:
+    if type(body) is not list or len(body) != 7:
+        return False
     term, index, rejected, hint_index, hint_term, round, src_id = body
+    if not type(term) is type(index) is type(hint_index) is type(hint_term) is type(round) is type(src_id) is int:
+        return False
+    if term < 0 or index < 0 or hint_index < 0 or hint_term < 0 or round < 0 or src_id < 0:
+        return False
+    return type(rejected) is bool
+
+
+def _decode_append_reply(src: str, dst: str, body: Any) -> AppendReply:
+    if not _is_append_reply(body):
+        _APPEND_REPLY.check(body)
+    fields: list[Any] = body
+    term, index, rejected, hint_index, hint_term, round, src_id = fields
     return AppendReply(src, dst, term, index, rejected, hint_index, hint_term, round, src_id)
 
 
 def _decode_append(src: str, dst: str, body: Any) -> Append:
-    _APPEND.check(body)
-    term, prev_index, prev_term, commit, round, rows = body
-    return Append(src, dst, term, prev_index, prev_term, _entries(prev_index + 1, rows), commit, round)
+    if not _is_append(body):
+        _APPEND.check(body)
+    fields: list[Any] = body
+    term, prev_index, prev_term, commit, round, rows = fields
+    entries = _entries(prev_index + 1, rows) if rows else ()
+    return Append(src, dst, term, prev_index, prev_term, entries, commit, round)
 
 
 def _decode_install(src: str, dst: str, body: Any) -> InstallSnapshot:

@@ -29,6 +29,7 @@ from store.mvcc.lessor import Lessor
 from store.raft.config import Config as RaftConfig
 from store.raft.messages import Entry, InstallSnapshot, Message, SnapshotMeta
 from store.raft.node import Node, NotLeaderError, Ready, Role, RoleChange, Stored
+from store.raft.state import LEADER
 from store.server.admin_service import AdminService
 from store.server.fatal_errors import halt_on_disk_error, report_refusal
 from store.server.kv_service import KVService
@@ -210,7 +211,7 @@ class Member:
         if self._is_installing() or self._over.done():
             return
         try:
-            for operation in self._maintenance.run(self.applied, self.node.role is Role.LEADER):
+            for operation in self._maintenance.run(self.applied, self.node.role is LEADER):
                 self._propose_own(operation)
             if (saving := self._snapshotter.task) is not None and saving.done():
                 self._duties.saved(saving.result())
@@ -340,7 +341,7 @@ class Member:
             self._awaiting_sync.append((ready, ready.messages))
         elif ready.messages:
             self._send(ready.messages)
-        if self._awaiting_sync and self.node.role is not Role.LEADER and ready.install is None:
+        if self._awaiting_sync and self.node.role is not LEADER and ready.install is None:
             self._start_sync()  # before applying: the leader waits for this acknowledgement
         if ready.committed:
             self._apply(ready.committed)

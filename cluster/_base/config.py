@@ -41,6 +41,8 @@ def _hints(cls: Any) -> dict[str, Any]:
 
 
 def _value(hint: Any, value: Any, place: str) -> Any:
+    if type(value) is hint:
+        return value
     origin = typing.get_origin(hint)
     args = typing.get_args(hint)
     if hint is Any:

@@ -261,9 +261,13 @@ def renamed_arguments(**names: str) -> Callable[[Callable[P, R]], Callable[P, R]
     """Makes a function take keyword arguments by their old names, `old="new"`."""
 
     def decorate(function: Callable[P, R]) -> Callable[P, R]:
+        by_position: Callable[..., R] = function
+
         @functools.wraps(function)
         def call(*args: P.args, **kwargs: P.kwargs) -> R:
-            for old, new in names.items() if kwargs else ():
+            if not kwargs:  # the simulator makes several such calls for each message
+                return by_position(*args)
+            for old, new in names.items():
                 if old in kwargs:
                     message = f"the argument {old!r} of {function.__qualname__} is now {new!r}"
                     warnings.warn(message, DeprecationWarning, stacklevel=2)

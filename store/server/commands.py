@@ -72,7 +72,8 @@ class ArraySchema:
         if len(body) != len(accepted):
             return False
         for at, value in enumerate(body):
-            if type(value) not in accepted[at] or (type(value) is int and value < 0):
+            kind = type(value)
+            if kind not in accepted[at] or (kind is int and value < 0):
                 return False
         return True
 

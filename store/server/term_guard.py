@@ -19,6 +19,7 @@ from typing import Protocol
 
 from cluster._base.errors import StatusError
 from store.raft.node import NotLeaderError, Role
+from store.raft.state import LEADER
 from store.server.sessions import Session
 
 
@@ -76,11 +77,11 @@ class TermGuard:
 
     def leading_term(self) -> int | None:
         """None if this member does not lead."""
-        return self._node.term if self._node.role is Role.LEADER else None
+        return self._node.term if self._node.role is LEADER else None
 
     def require_leader(self) -> int:
         """The term in which this member leads. StatusError NotLeader."""
-        if self._node.role is not Role.LEADER:
+        if self._node.role is not LEADER:
             raise self.not_leader()
         return self._node.term
 

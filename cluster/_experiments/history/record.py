@@ -263,6 +263,8 @@ def format_micro_operations(steps: Iterable[tuple[str, Any, Any]]) -> str:
 
 def freeze(value: Any) -> Any:
     """The value in hashable form: lists become tuples, sets sorted tuples, mappings sorted tuples of pairs."""
+    if type(value) in _PLAIN:
+        return value
     if isinstance(value, (list, tuple)):
         return tuple([item if type(item) in _PLAIN else freeze(item) for item in value])
     if isinstance(value, dict):

@@ -327,7 +327,7 @@ class SimBus:
             network.record((now, lamport, name, number, DROP, kind, dst, id, why))
             return id
         message = (wire, wire.host, kind, number, id, corr, timeout, lamport, data)
-        if network.rules.rules:
+        if network.rules.rules and network.rules.on(wire.link):
             killer = network.send_with_faults(wire, message, len(data), (name, number, lamport))
             if killer:
                 network.kill(host, killer)
