@@ -162,7 +162,8 @@ class SimNetwork:
         records = self._recent
         while len(records) - self._digested >= least:
             part = records[self._digested : self._digested + BATCH]
-            self._digest.add(tuple(part))
+            # Like the rest of a message's body, Raft's numbers would cost the digest much and tell it little.
+            self._digest.add(tuple([record for record in part if record[4] is not _RAFT]))
             if self._keep:
                 self._digested += len(part)
             else:
