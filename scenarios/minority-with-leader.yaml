@@ -6,6 +6,8 @@ teaches: |
   elect a new one and go on without it, and it may not answer a linearizable read, because it cannot know what they have
   written since. The majority side has a new leader after one election timeout; clients that sit with the old one wait or
   are refused until the network heals. Consistency is kept, and one side pays for it with availability: CAP.
+  Writes that the old leader has still appended are never committed, and the new leader overwrites them after the healing.
+seed: 3  # in the simulator, two writes then reach the old leader before it steps down
 cluster:
   only: store
   masters: 5
