@@ -144,8 +144,22 @@ class Router:
 
     async def call_nearest(self, kind: str, body: Any, within: float) -> Any:
         """To the preferred member; if it does not answer, to the others in turn."""
+        asked = [self.members[self._near]]
+        began = self._loop.time()
         try:
-            return await self._rpc.call_batched(self.members[self._near], kind, body, min(within, READ_ATTEMPT))
+            answer = await self._call_in_turn(kind, body, within, asked)
+        except StatusError as error:
+            for member in asked:
+                self._note_failure(error, member, began, kind)
+            raise
+        if self.failures.is_failing:
+            self.failures.served_locally(asked[-1], kind)
+        return answer
+
+    async def _call_in_turn(self, kind: str, body: Any, within: float, asked: list[Address]) -> Any:
+        """Begins with the member in `asked`, and appends each further one."""
+        try:
+            return await self._rpc.call_batched(asked[0], kind, body, min(within, READ_ATTEMPT))
         except StatusError as error:
             if error.reason not in ("Timeout", "ServiceUnavailable") or within <= READ_ATTEMPT:
                 raise
@@ -154,6 +168,7 @@ class Router:
             left = deadline - self._loop.time()
             last = turn == len(self.members)  # the preferred one again, with all that is left
             name = self.members[(self._near + turn) % len(self.members)]
+            asked.append(name)
             try:
                 answer = await self._rpc.call_batched(name, kind, body, left if last else min(left, READ_ATTEMPT))
                 if self._refresh_at < inf:
@@ -217,11 +232,11 @@ class Router:
                 if error.reason == "Dropped":
                     await self._ensure_not_applied(body, state)
 
-    def _note_failure(self, error: StatusError, target: Address, sent: float) -> None:
+    def _note_failure(self, error: StatusError, target: Address, sent: float, kind: str = "store.") -> None:
         if error.reason == "NotLeader" and error.details.get("leader"):
             return  # this is how every client finds the leader
         if error.reason in ("Timeout", "ServiceUnavailable", "NotLeader", "NoQuorum"):
-            self.failures.failed(target, symptom_of(error), "store.", self._loop.time() - sent)
+            self.failures.failed(target, symptom_of(error), kind, self._loop.time() - sent)
 
     def _should_retry(self, error: StatusError, target: Address, body: Any, write: bool) -> bool:
         """May the request be sent once more? Sets `_leader` or `_next` to the member to try."""

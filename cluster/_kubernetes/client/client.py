@@ -374,7 +374,7 @@ class Client:
                 return answer
             except StatusError as error:
                 tries += 1
-                if _is_failure_of_server(error):
+                if _is_failure_of_server(error) and not kind.startswith("event."):  # no work waits for an Event
                     self.failures.failed(server, symptom_of(error), kind, loop.time() - sent)
                 # An apiserver that names the store's new leader knows it already; the others may not.
                 if _is_failure_of_server(error) and not error.details.get("leader"):

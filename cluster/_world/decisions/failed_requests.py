@@ -62,6 +62,11 @@ class FailedRequests:
         wait = Decision(_SUBJECT, FAILING.rule, {"servers": symptoms}, silences, waits=True)
         record(self._caller.host, wait)
 
+    def served_locally(self, server: Address, kind: str) -> None:
+        """A request that needs no leader says nothing about the failures of other kinds."""
+        if all(failure.kind == kind for failure in self._failures.values()):
+            self.served(server)
+
     def served(self, server: Address) -> None:
         if not self.is_failing:
             return
