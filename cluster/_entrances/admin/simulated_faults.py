@@ -38,6 +38,8 @@ class SimulatedFaults:
         elif not result.rules:
             result.id, until = f"h{len(self._held) + 1}", self._world.time() + lasting if lasting else None
             self._held.append((FaultInForce(result.id, action, result.targets, until), result))
+        if result.on_listed is not None:
+            result.on_listed(result.id or result.joint_id)
 
     async def _rules(self) -> dict[str, list[dict[str, Any]]]:
         rules = await self._world.rules_in_force()

@@ -31,7 +31,7 @@ class Answer(answer.Answer):
     """Why something happened, or has not. It prints as `capstan why` does.
 
     `headline` says it in one sentence, and `steps` has causes before effects. `origin` says where the chain begins,
-    such as at a "fault" or a "request". `faults` numbers its faults as a run does, which `heal` does not take."""
+    such as at a "fault" or a "request". `faults` has the IDs of its faults, which `heal` takes while they last."""
 
     def __str__(self) -> str:
         return formats.as_text(self)

@@ -16,6 +16,7 @@ from cluster._entrances.admin.session import folder
 from cluster._entrances.admin.why import ask, evidence_in_folder, evidence_in_run
 from cluster._entrances.cli.output import render_table
 from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.explainer import NO_REASONS
 from cluster._experiments.why.suggestions import Suggestion, suggestions
 
 EXAMPLES = "pod/web-0, node/worker-1 or leader:store"
@@ -78,7 +79,7 @@ def _print_suggestions(evidence: Evidence, output: str, *, is_run: bool) -> None
     elif evidence.has_reasons:
         print(f"Nothing waits, and nothing has failed over. You can ask about any subject, such as {EXAMPLES}.")
     else:
-        print("No reasons are recorded here. Earlier releases and other store engines record none.")
+        print(NO_REASONS)
 
 
 def _words(suggestion: Suggestion, *, is_run: bool) -> str:

@@ -29,6 +29,8 @@ class Nature:
     counts: str = "message"
     words_by_way: Mapping[str, str] = field(default_factory=dict)
     ended_by: tuple[str, ...] = ()
+    ending: str = ""
+    """The participle for the targets whose program it ends, if they are not simply killed."""
 
     def words_for(self, fault: FaultRecord) -> str:
         if _only_records(fault):
@@ -240,7 +242,7 @@ NATURES: Mapping[str, Nature] = {
     "crashLoop": Nature("process", _restart, "crashed repeatedly"),
     "killAfter": Nature("process", _kill),
     "stress": Nature("process", _just("strained")),
-    "idle": Nature("process", _just("ended")),
+    "idle": Nature("process", _just("ended"), ending="made idle"),
     "ambush": Nature("process", _just("ambushed"), "was ambushed"),
     "poweroff": Nature("machine", _power_off, "was powered off", ended_by=("poweron", "restart")),
     "poweron": Nature("machine", _just("started")),

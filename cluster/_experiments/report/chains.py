@@ -15,6 +15,7 @@ from cluster._base.cluster_names import HUB, in_world
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.federation.losses import stops
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.federation import clusters_of
 from cluster._experiments.why.answer import YOU, Answer, Step
@@ -91,7 +92,9 @@ def chains_of(run: Run, verdict: Verdict, most: int) -> Chains:
             continue
         found.has_reasons = True
         explainer = Explainer(evidence)
-        if found.main is None and (main := main_chain(explainer, part, verdict)):
+        # What matters about a lost cluster is how the others react, and not how it starts again.
+        is_lost = bool(run.members) and any(stops(run, fault, cluster) for fault in run.strikes)
+        if found.main is None and not is_lost and (main := main_chain(explainer, part, verdict)):
             found.main = chain_of(main, cluster)
         states, failures = list(_states(evidence)), list(_failures(evidence))
         chosen = _choose(states, failures, explainer, most // len(parts))

@@ -15,8 +15,9 @@ from cluster._experiments.why.decision_index import STORE, TAKEOVERS, Noted
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.indexes import Indexes
 from cluster._experiments.why.obstacles import LEADERS_MESSAGES, Hits, Obstacle, Span, instant
-from cluster._experiments.why.processes import Downtime, component_of
+from cluster._experiments.why.processes import Downtime, component_of, kubelet_of
 from cluster._experiments.why.words import change_text, hit_text, title
+from cluster._kubernetes.apiserver.admission.tolerationseconds import NOT_READY, UNREACHABLE
 from cluster._world.decisions.values import Awaited, Counted, Earlier, Saw, Silence, Started, Struck, Trigger
 from cluster._world.decisions.words import sentence
 
@@ -44,10 +45,15 @@ class Causes:
         before = self.indexes.changes.last(change.subject, change.revision - 1, "spec")
         is_update = before is not None and before.change.uid == change.uid
         text = change_text(change, before.change.aspects["spec"] if before and is_update else None)
+        is_forced = self._is_forced(write)
+        if is_forced:
+            text += f" by force, without waiting until it had stopped on {change.node}"
         step = Step(
             write.time, change.writer or write.apiserver, text, "change", change.subject, revision=change.revision
         )
         if change.by in ("user", "unknown") and (fault := self.indexes.fault_behind(write)):
+            if is_forced:
+                return derived(replace(step, host=write.apiserver), [fault_link(fault)])
             if len(fault.subjects) == 1 or kind_of(change.subject) == "Node":
                 return fault_link(fault)  # its own words say what was written
             return derived(replace(step, host=write.apiserver, text=f"{text} at your request"), [fault_link(fault)])
@@ -61,9 +67,19 @@ class Causes:
             return Link(write, step, origin="foreign", clause=f"{step.host} {text}")
         if implied := self._implied(write):
             return Link(write, step, partial(self.written, implied))
+        if component_of(change.writer) == "controller-manager" and (links := self._lost_node(write)):
+            return Link(write, step, lambda: links)
         if component_of(change.writer) == "apiserver" and "created" in change.aspects:
             return Link(write, step, origin="start", clause=f"{step.host} {text}")
         return Link(write, replace(step, text=f"{text}; the record has no reason for it"), origin="end of record")
+
+    def _is_forced(self, write: Write) -> bool:
+        """Returns whether a user has removed a pod whose containers may still run."""
+        change = write.change
+        is_removal = change.by == "user" and change.verb == "delete" and "removed" in change.aspects
+        if not is_removal or not change.node:
+            return False
+        return self.indexes.changes.last(change.subject, change.revision, "ended") is None
 
     def _implied(self, write: Write) -> Write | None:
         """Returns the write without which this one is impossible. Its writer may have died before it noted why."""
@@ -77,6 +93,29 @@ class Causes:
         deletion = changes.last(change.subject, change.revision - 1, "deleting")
         namespace = change.subject.partition("/")[2].rpartition("/")[0]
         return deletion or changes.last(f"Namespace/{namespace}", change.revision, "deleting")
+
+    def _lost_node(self, write: Write) -> list[Link]:
+        """Returns the causes of a write that the controller manager makes only about a node that is not ready."""
+        changes, change = self.indexes.changes, write.change
+        is_node, is_unready = kind_of(change.subject) == "Node", change.aspects.get("ready") is False
+        if is_node and is_unready:
+            return self.blocked(kubelet_of(name_of(change.subject)), write.time)
+        if "deleting" in change.aspects:
+            return self._expired_toleration(write)
+        node = change.subject if is_node else f"Node/{change.node}"
+        if is_unready or any(changes.tainting(node, change.revision, key) is write for key in (NOT_READY, UNREACHABLE)):
+            marks = changes.back_from(node, change.revision, ("ready",))
+            return self.written(next((mark for mark in marks if not mark.change.aspects["ready"]), None))
+        return []
+
+    def _expired_toleration(self, deletion: Write) -> list[Link]:
+        """Returns the taint for which the writer has announced this eviction, if that was due."""
+        change = deletion.change
+        wait = self.indexes.decisions.last(change.subject, deletion.time, "taint-tolerated")
+        if wait is None or wait.host != change.writer or wait.superseded < deletion.time:
+            return []
+        taints = self._causes(wait, None)
+        return [link for link in taints if link.step.time + wait.decision.facts["seconds"] <= deletion.time]
 
     # ── decisions ────────────────────────────────────────────────────────────────────────────────────────────
 

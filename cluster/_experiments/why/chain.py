@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from operator import attrgetter
 
 from cluster._experiments.why.answer import YOU, Answer, Origin, Step
+from cluster._experiments.why.change_index import kind_of
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.words import fault_clause, heal_text, listed
 
@@ -35,7 +36,8 @@ class Link:
 @dataclass(frozen=True, slots=True)
 class State:
     """What holds for a subject, as the first half of a sentence. `history` has led to it, and `waits` keep it so.
-    The waits of other subjects for this one are its `consequences`."""
+    The waits of other subjects for this one are its `consequences`, which the headline ignores. So are its own
+    past waits."""
 
     text: str
     history: Sequence[Link] = ()
@@ -140,7 +142,8 @@ def _headline(state: State, graph: _Graph, machines: Mapping[str, str]) -> str:
     links = graph.behind(ends, with_starts=is_about_start) or graph.behind(ends)
     origin, beginnings = _beginnings(links)
     if faults := dict.fromkeys(fault_clause(link.fault, machines) for link in beginnings if link.fault):
-        return f"{state.text} because {listed(list(faults), 'faults struck')}."
+        clauses = [*faults, *_interventions(links, beginnings[0].step.time)]
+        return f"{state.text} because {listed(clauses, 'faults struck')}."
     if state.waits and (waits := [link for link in links if link.step.waits]):
         return _because_of_step(state, waits[0].step)
     if not beginnings:
@@ -150,6 +153,12 @@ def _headline(state: State, graph: _Graph, machines: Mapping[str, str]) -> str:
     if clauses := [link.clause for link in beginnings if link.clause]:
         return f"{state.text} because {clauses[-1]}."
     return f"{state.text}, and the record does not say why."
+
+
+def _interventions(links: Sequence[Link], since: float) -> list[str]:
+    """Returns what the user has done to nodes after a fault, such as declaring one out of service."""
+    requests = (link for link in links if link.origin == "request" and link.step.time > since)
+    return list(dict.fromkeys(link.clause for link in requests if kind_of(link.step.subject) == "Node"))
 
 
 def _because_of_step(state: State, step: Step) -> str:

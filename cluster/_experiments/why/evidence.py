@@ -26,6 +26,8 @@ class Fault:
     effects: tuple[Effect, ...] = ()
     rules: tuple[str, ...] = ()
     subjects: tuple[str, ...] = ()
+    ending: str = ""
+    """See `Nature.ending`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,4 +51,9 @@ class Evidence:
         """It is false for a run or a cluster of an earlier release."""
         if self.engine != "raft" and not any(host.startswith("apiserver-") for host in self.machines):
             return True  # such a store notes no decision in any release, which the answers say themselves
-        return any(note[4] in (DECISION, CHANGE) for note in self.notes)
+        return any(map(_is_of_this_release, self.notes))
+
+
+def _is_of_this_release(note: Record) -> bool:
+    """A student's Raft notes only its roles, and says there that they are not explained."""
+    return note[4] in (DECISION, CHANGE) or (note[4] == "role" and note[5].get("explained") is False)

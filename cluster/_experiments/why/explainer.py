@@ -20,7 +20,7 @@ from cluster._experiments.why.object_states import object_state, with_consequenc
 from cluster._experiments.why.operation_states import operation_state
 from cluster._experiments.why.subjects import Subjects
 
-_NO_REASONS = "No reasons were recorded. Earlier releases of Capstan record none."
+NO_REASONS = "No reasons were recorded. The record ends before the cluster had started, or is of an earlier release."
 _OPERATION = re.compile(r"(?:op|operation)s?/(.*)", re.DOTALL)
 
 
@@ -41,7 +41,7 @@ class Explainer:
 
         Raises UsageError, with the nearest names, if nothing is recorded about it."""
         if not self._has_reasons:
-            return Answer(subject, _NO_REASONS, (), "no reasons")
+            return Answer(subject, NO_REASONS, (), "no reasons")
         if operation := _OPERATION.fullmatch(subject):
             number = self._operation_number(operation[1])
             return answer_of(f"op/{number}", operation_state(self._causes, number), self._evidence.machines)

@@ -8,7 +8,7 @@ from dataclasses import asdict
 from typing import Any
 
 from cluster._base.printable import printable
-from cluster._experiments.why.answer import YOU, Answer, Step
+from cluster._experiments.why.answer import YOU, Answer, Message, Step
 
 MAX_LINES = 20
 _MERMAID_SYNTAX = re.compile(r"[^\w ,.'()/=-]")
@@ -45,7 +45,7 @@ def as_mermaid(answer: Answer) -> str:
     for step in answer.steps:
         for message in step.messages:
             arrow = "--x" if message.missed else "->>"
-            lines.append(f"{ids[message.sender]}{arrow}{ids[message.receiver]}: {_mermaid(message.label)}")
+            lines.append(f"{ids[message.sender]}{arrow}{ids[message.receiver]}: {_mermaid(_label(message))}")
         lines.append(f"Note over {ids[step.host]}: {_elapsed(step, answer)}, {_mermaid(step.text)}")
     return "\n    ".join(["sequenceDiagram", *lines])
 
@@ -61,6 +61,11 @@ def most_telling(steps: Sequence[Step]) -> Sequence[Step]:
 
     kept = sorted(range(len(steps)), key=rank)[: MAX_LINES - 2]
     return [steps[place] for place in sorted(kept)]
+
+
+def _label(message: Message) -> str:
+    """A missed message may never have been sent, and its kind is a pattern."""
+    return f"no {message.label.rstrip('.*')} message arrived" if message.missed else message.label
 
 
 def _elapsed(step: Step, answer: Answer) -> str:

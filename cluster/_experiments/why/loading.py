@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from operator import itemgetter
 from typing import Any
 
@@ -67,13 +68,16 @@ def _with_writer(note: Record, unanswered: list[Mapping[str, Any]]) -> Record:
 
 
 def faults_of(injected: Iterable[InjectedFault]) -> list[Fault]:
-    return [_fault(fault) for fault in injected if not fault.error]
+    """A fault that has failed counts for the objects that it may have changed by then."""
+    return [_fault(replace(fault, error="")) for fault in injected if fault.objects or not fault.error]
 
 
 def _fault(fault: InjectedFault) -> Fault:
     text, subjects = fault.text or fault.name, tuple(dict.fromkeys(_subjects(fault)))
     rules = (*fault.rules, *fault.passing_rules)
-    return Fault(fault.id, fault.action, text, fault.since, fault.until, fault.effects, rules, subjects)
+    return Fault(
+        fault.id, fault.action, text, fault.since, fault.until, fault.effects, rules, subjects, fault.nature.ending
+    )
 
 
 def _subjects(fault: InjectedFault) -> Iterator[str]:

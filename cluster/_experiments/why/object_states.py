@@ -6,7 +6,7 @@ controller manager for its next step, the record of that host is consulted too.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from cluster._experiments.why.answer import Step
@@ -15,11 +15,18 @@ from cluster._experiments.why.chain import Link, State, derived
 from cluster._experiments.why.change_index import ObjectHistory, Write, kind_of, name_of
 from cluster._experiments.why.host_states import awaiting_role
 from cluster._experiments.why.ledger import LOSSES
+from cluster._experiments.why.obstacles import BRIEF, Span, instant
 from cluster._experiments.why.processes import kubelet_of
 from cluster._experiments.why.words import counted, listed, title
-from cluster._world.decisions.values import Saw
+from cluster._world.decisions.values import Aspect, Saw
 
 _MANAGER = "controller-manager"
+_MAKING_ROOM: Mapping[str, tuple[Aspect, ...]] = {
+    "Node": ("created", "spec", "labels", "taints"),
+    "Pod": ("spec", "labels", "ended", "removed"),
+    "PersistentVolume": ("created", "spec"),
+    "PersistentVolumeClaim": ("created", "spec"),
+}
 _WORKLOADS = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job")
 
 
@@ -111,7 +118,9 @@ def _pod(causes: Causes, pod: ObjectHistory, at: float) -> State:
     placed = causes.written(pod.last(at, "created"), pod.last(at, "bound"))
     if not node:
         waits = awaiting_role(causes, "scheduler", f"choose a node for {name}", subject, at)
-        waits = waits or causes.holding(subject, at)
+        refusals = causes.holding(subject, at)
+        if refusals and not (waits and _may_have_room(causes, refusals[-1].step.time, at)):
+            return State(f"{name} stays Pending", placed, refusals)
         return State(f"{name} stays Pending" if waits else f"{name} was created", placed, waits)
     readiness = pod.last(at, "ready")
     if readiness is None:
@@ -126,6 +135,12 @@ def _pod(causes: Causes, pod: ObjectHistory, at: float) -> State:
         links = causes.written(unready, readiness)
         return State(f"{name} is ready again on {node}, after it was not ready", links)
     return State(f"{name} runs on {node}", [*placed, *links])
+
+
+def _may_have_room(causes: Causes, since: float, at: float) -> bool:
+    """Returns whether a write within that time could make the scheduler place a pod that it has refused."""
+    writes = (write for write in causes.indexes.changes.writes if since < write.time <= at)
+    return any(write.touches(_MAKING_ROOM.get(kind_of(write.change.subject), ())) for write in writes)
 
 
 def _unready_pod(causes: Causes, pod: ObjectHistory, links: Sequence[Link], at: float) -> State:
@@ -150,7 +165,8 @@ def _node(causes: Causes, node: ObjectHistory, at: float) -> State:
         if at == readiness.time:
             return State(f"{name} is NotReady", links)
         silent = _awaiting_kubelet(causes, name, "renew the node's Lease", subject, at)
-        return State(f"{name} is NotReady", links, silent, causes.holding(subject, at))
+        waits = [*links, *silent] if silent else []  # the fault that keeps it silent may not be the one that began it
+        return State(f"{name} is NotReady", links, waits, causes.holding(subject, at))
     if silent := _awaiting_kubelet(causes, name, "renew the node's Lease", subject, at):
         manager = awaiting_role(causes, _MANAGER, f"mark {name} NotReady", subject, at)
         return State(f"{name} still counts as Ready, but is silent", waits=[*silent, *manager])
@@ -217,12 +233,33 @@ def _workload(causes: Causes, workload: ObjectHistory, at: float) -> State:
 
 
 def _settled(causes: Causes, text: str, request: Write, pods: Sequence[ObjectHistory], at: float) -> State:
-    """A workload that waits for nothing is explained by its last change, or by its newest pod if that came later."""
+    """A workload that waits for nothing is explained by its last change, or by its newest pod if that came later,
+    or by a pod that has failed and recovered since."""
     newest = max(pods, key=lambda pod: pod.writes[0].change.revision, default=None)
     if newest is None or newest.writes[0].change.revision < request.change.revision:
         return State(text, causes.written(request))
-    links = causes.written(newest.writes[0], newest.last(at, "bound"))
-    return State(f"{text}, and got its newest pod", links)
+    creation = newest.writes[0]
+    lapses = [write for pod in pods if _is_serving(pod, at) for write in pod.writes if _is_lapse(write, creation, at)]
+    if lapse := max(lapses, key=lambda write: write.change.revision, default=None):
+        recovery = causes.indexes.changes.history_of(lapse).last(at, "ready")
+        text = f"{text}, and has kept {name_of(lapse.change.subject)}, which was not ready for a while"
+        return State(text, causes.written(lapse, recovery))
+    links = causes.written(creation, newest.last(at, "bound"))
+    return State(f"{text}, and got its newest pod", links, consequences=_stall(causes, request, creation))
+
+
+def _is_lapse(write: Write, after: Write, at: float) -> bool:
+    return write.change.aspects.get("ready") is False and after.time < write.time <= at
+
+
+def _stall(causes: Causes, request: Write, creation: Write) -> list[Link]:
+    """Returns the wait that took most of the time between a workload's change and its newest pod, if there is one."""
+    decisions, whole = causes.indexes.decisions, Span(request.time, creation.time)
+    for wait in decisions.waits.get(request.change.subject, ()):
+        span = Span(wait.time, decisions.end_of(wait)).within(whole)
+        if span.seconds > max(BRIEF, whole.seconds / 2):
+            return [causes.waiting(wait, instant(span.until - BRIEF))]
+    return []
 
 
 def service_state(causes: Causes, subject: str, at: float) -> State:

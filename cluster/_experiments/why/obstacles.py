@@ -18,6 +18,7 @@ from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.why.decision_index import STORE, DecisionIndex, Noted
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.processes import Downtime, Processes, component_of, kubelet_of
+from cluster._world.decisions.failed_requests import FAILING
 from cluster._world.decisions.values import Silence
 from cluster._world.hindrances import Hindrance
 from cluster._world.journal import Record
@@ -106,8 +107,19 @@ class Obstacles:
     def of_client(self, host: str, span: Span) -> list[Obstacle]:
         """Returns what keeps the host from acting through the API, whether or not it could note that."""
         waits = [each for each in self.waits(host, span) if not _is_for_another_cluster(each)]
+        waits = [each for each in waits if not self._is_for_a_brief_fault(each)]
         groups = [[*self._downtimes(host, span), *self._isolation(host)], waits]
         return _fewest(span, [[each for each in group if each.span.seconds > BRIEF] for group in groups])
+
+    def _is_for_a_brief_fault(self, obstacle: Obstacle) -> bool:
+        """One lost request is awaited until its timeout, while the host's other requests get through."""
+        wait = obstacle.cause
+        if not isinstance(wait, Noted) or wait.decision.rule != FAILING.rule:
+            return False
+        silences = [trigger for trigger in wait.decision.because if isinstance(trigger, Silence)]
+        spans = (instant(wait.since), Span(wait.since, wait.time))
+        causes = [found.cause for each in silences for span in spans for found in self.behind(wait.host, each, span)]
+        return bool(causes) and all(isinstance(cause, Hits) and cause.span.seconds <= BRIEF for cause in causes)
 
     def of_request(self, client: str, span: Span) -> list[Obstacle]:
         """Returns why a request that a workload's client has made within the span was not served."""

@@ -36,7 +36,8 @@ class Subjects:
         if found:
             raise UsageError(f"{text!r} has several meanings", remedy=f"choose one of {_typed(found)}")
         nearest = self._nearest(name, qualifiers)
-        remedy = f"the nearest names are {_typed(nearest)}" if nearest else _EXAMPLES
+        noun = "name is" if len(nearest) == 1 else "names are"
+        remedy = f"the nearest {noun} {_typed(nearest)}" if nearest else _EXAMPLES
         raise UsageError(f"nothing is recorded about {text!r}", remedy=remedy)
 
     def _nearest(self, name: str, qualifiers: Sequence[str]) -> list[str]:
@@ -44,6 +45,7 @@ class Subjects:
         names = dict.fromkeys([*difflib.get_close_matches(name, self._by_name, 4 * _MAX_NEAREST), *longer])
         near = [subject for known in names for subject in self._by_name[known]]
         near.sort(key=lambda subject: (not _fits(subject, qualifiers[:1]), kind_of(subject) in _COMPANIONS))
+        near = [subject for subject in near if name_of(subject).startswith(name) or _fits(subject, qualifiers[:1])]
         if not near and qualifiers:
             near = [each for subjects in self._by_name.values() for each in subjects if _fits(each, qualifiers[:1])]
         return near[:_MAX_NEAREST]

@@ -12,7 +12,7 @@ from cluster._experiments.why.main_chain import Question, answers
 from cluster._experiments.why.subjects import as_typed
 
 REACTIONS, WAITS, OPERATIONS = 10, 6, 3
-"""So many of each are listed, which fills twenty lines."""
+"""So many of each are listed, which fills twenty lines. Waits also take the room that reactions leave."""
 
 
 class Suggestion(NamedTuple):
@@ -24,12 +24,16 @@ class Suggestion(NamedTuple):
 
 
 def suggestions(evidence: Evidence) -> list[Suggestion]:
-    """Returns the latest reactions, what still waits, and the first operations that failed."""
+    """Returns the latest reactions, what still waits, and the first failed operation of each function."""
     explainer = Explainer(evidence)
-    failed = (number for number, operation in enumerate(evidence.operations) if operation.outcome != "ok")
+    failed: dict[str, int] = {}
+    for number, operation in enumerate(evidence.operations):
+        if operation.outcome != "ok":
+            failed.setdefault(operation.function, number)
     questions = [Question(each.subject, each.time) for each in explainer.reactions()[-REACTIONS:]]
-    questions += map(Question, explainer.waiting()[:WAITS])
-    questions += (Question(f"op/{number}") for number in islice(failed, OPERATIONS))
+    waiting = sorted(explainer.waiting(), key=lambda subject: not subject.startswith(("leader:", "Node/", "Pod/")))
+    questions += map(Question, waiting[: REACTIONS + WAITS - len(questions)])
+    questions += (Question(f"op/{number}") for number in islice(failed.values(), OPERATIONS))
     found = [
         _suggestion(explainer, question, answer) for question in questions for answer in answers(explainer, [question])
     ]

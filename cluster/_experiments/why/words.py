@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from cluster._experiments.history.effects import NOT_RUNNING, ON_LINKS, Effect, EffectKind
 from cluster._experiments.why.change_index import kind_of, name_of
 from cluster._experiments.why.evidence import Fault
+from cluster._experiments.why.processes import component_of
 from cluster._world.decisions.values import Aspect, Change
 from cluster._world.faults import POD
 from cluster._world.hindrances import Hindrance
@@ -40,8 +41,8 @@ _CHANGES: Mapping[Aspect, str] = {
     "deleting": "deleted {it}",
     "bound": "bound {it} to {value}",
     "ended": "declared {it} {value}",
-    "spec": "changed {it}",
     "taints": "changed the taints of {it}",
+    "spec": "changed {it}",
     "labels": "changed the labels of {it}",
 }
 _HITS = {
@@ -72,10 +73,12 @@ def title(subject: str) -> str:
 def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
     """Returns what can follow "because", such as "worker-1 lost power"."""
     if cuts := [effect for effect in fault.effects if effect.kind == "cut"]:
-        return _cut_clause(cuts)
+        return _cut_clause(cuts, machines)
     targets = {effect.kind: effect.targets for effect in fault.effects}
     if "cordoned" in targets and "evicted" in targets:
         return _about(targets["cordoned"], "{names} {was} drained")
+    if "ended" in targets and fault.ending:
+        return _about(_targets(fault, "ended", machines), "{names} {was} " + fault.ending)
     for kind, words in _EFFECTS.items():
         if names := _targets(fault, kind, machines):
             return _about(names, words)
@@ -94,7 +97,7 @@ def _targets(fault: Fault, kind: EffectKind, machines: Mapping[str, str]) -> lis
 
 
 def _about(targets: Sequence[str], words: str) -> str:
-    names = list(dict.fromkeys(map(name_of, targets)))
+    names = sorted(set(map(name_of, targets)))
     return words.format(names=listed(names), was="was" if len(names) == 1 else "were")
 
 
@@ -103,14 +106,20 @@ def _smallest_side(effects: Sequence[Effect]) -> list[str]:
     return min(sides, key=len, default=[])
 
 
-def _cut_clause(cuts: Sequence[Effect]) -> str:
+def _cut_clause(cuts: Sequence[Effect], machines: Mapping[str, str]) -> str:
     sides = {side for cut in cuts for side in (cut.targets, cut.receivers)}
     if len(sides) != 2:
         return "the network was partitioned"
-    near = _smallest_side(cuts)
-    (far,) = sides - {tuple(near)}
-    clause = _about(near, "{names} {was} cut off")
-    return f"{clause} from {listed(far)}" if 0 < len(far) < _MAX_LISTED else clause
+    near = tuple(_smallest_side(cuts))
+    (far,) = sides - {near}
+    masters = {machine for host, machine in machines.items() if component_of(host) in ("apiserver", "store")}
+    workers = {machine for host, machine in machines.items() if component_of(host) == "kubelet"}
+    if not far or (len(far) >= _MAX_LISTED and masters | workers <= {*near, *far}):
+        return _about(near, "{names} {was} cut off")
+    if set(near) == masters:
+        near, far = far, near
+    others = "the masters" if len(far) > 1 and set(far) == masters else listed(sorted(far))
+    return f"{_about(near, '{names} {was} cut off')} from {others}"
 
 
 def heal_text(fault: Fault) -> str:

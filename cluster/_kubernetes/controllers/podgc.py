@@ -75,8 +75,9 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         due = memory.quarantine_end(name, ctx.timing.node_ttl_gc, ctx.monotonic) if is_orphan else sweep
     memory.due[key] = meta.uid_of(pod), due
     rule, because = _reason(view, pod, node)
+    facts = {} if node is None else {"taint": OUT_OF_SERVICE}
     if ctx.monotonic < due:
-        wait = waiting(pod, "orphan-quarantined" if is_orphan else "pod-awaits-sweep", *because, node=name)
+        wait = waiting(pod, "orphan-quarantined" if is_orphan else "pod-awaits-sweep", *because, node=name, **facts)
         return Plan((), due - ctx.monotonic, waits=(wait,))
     plan = PlanBuilder()
     if is_orphan:
@@ -84,7 +85,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     # A Job keeps its finalizer on the pod, and may create no other, until the pod has ended.
     for patch in _mark_failed(pod, "PodGC: node no longer exists" if is_orphan else "", ctx):
         plan.add(decided(patch, "pod-marked-failed", *because))
-    plan.add(decided(_force_delete(pod), rule, *because, node=name))
+    plan.add(decided(_force_delete(pod), rule, *because, node=name, **facts))
     return plan.build()
 
 

@@ -121,6 +121,14 @@ async def apply(act: ActionContext) -> ActionResult:
     return _result(act, f"apply {', '.join(write.name for write in done)}", done)
 
 
+def _before_deleting(act: ActionContext, kind: Kind, obj: Object) -> None:
+    """Keeps what was asked for in case the action fails, since a request without an answer may still be carried out."""
+    so_far = act.half_done or ActionResult("", args=act.plain_args())
+    targets = (*so_far.targets, f"{kind.singular}/{name_of(obj)}")
+    objects = (*so_far.objects, (kind.kind, key_of(obj)))
+    act.half_done = replace(so_far, name=f"delete {join_names(targets)}", targets=targets, objects=objects)
+
+
 async def _delete_pods(act: ActionContext) -> ActionResult:
     client, grace, writes = await act.context.client(), act.arg("grace"), []
     chosen = await act.pods_to_remove()
@@ -129,6 +137,7 @@ async def _delete_pods(act: ActionContext) -> ActionResult:
         namespace, _, bare = name.removeprefix(POD).partition("/")
         try:
             before = pods.get(name) or await client.get("Pod", bare, namespace)
+            _before_deleting(act, KINDS["Pod"], before)
             after = await client.delete("Pod", bare, namespace, grace=None if grace < 0 else round(grace))
             writes.append(Write(KINDS["Pod"], before, after))
         except StatusError as error:
@@ -150,6 +159,7 @@ async def delete(act: ActionContext) -> ActionResult:
     chosen = [await client.get(kind.key, name, where)] if name else await _choose(act, client, kind, where)
     writes = []
     for obj in chosen:
+        _before_deleting(act, kind, obj)
         try:
             writes.append(Write(kind, obj, await client.delete(kind.key, name_of(obj), where, grace=seconds)))
         except StatusError as error:

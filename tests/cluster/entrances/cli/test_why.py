@@ -105,3 +105,14 @@ def test_each_cluster_of_a_simulated_federation_answers_for_itself():
         federation.sleep(4)
         assert federation["east"].why("node/worker-0").origin == "fault"
         assert federation["west"].why("node/worker-0").faults == ()
+
+
+def test_heal_takes_the_faults_of_an_answer():
+    with capstan.Cluster.simulated(masters=1, workers=3) as cluster:
+        cluster.poweroff("worker-0")
+        cluster.isolate("worker-1")
+        cluster.partition("worker-2", "master-0", "worker-0")
+        cluster.sleep(4)
+        for id in {id for number in range(3) for id in cluster.why(f"node/worker-{number}").faults}:
+            cluster.heal(id)
+        assert not cluster.faults()

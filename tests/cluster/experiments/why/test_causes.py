@@ -4,10 +4,13 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._experiments.history.effects import Effect
+from cluster._experiments.history.run import InjectedFault
 from cluster._experiments.why.answer import Answer, Message, Step
 from cluster._experiments.why.evidence import Evidence, Fault
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.formats import as_mermaid, as_text
+from cluster._experiments.why.loading import faults_of
+from cluster._experiments.why.words import fault_clause
 from cluster._world.decisions.values import Change, Counted, Decision, Saw, Silence, record
 from cluster._world.hindrances import Hindrance
 
@@ -154,6 +157,7 @@ def test_subjects_are_spelt_as_for_kubectl(names, subject, spellings):
         ("pod/other/db-0", "pod/shop/db-0"),
         ("web", "replicaset/web, service/web"),
         ("leader:controler-manager", "leader:controller-manager"),
+        ("rs/1.leader-controller-manager", "the nearest name is replicaset/web"),
         ("op/-1", "workload"),
         ("", "such as pod/web-0"),
     ],
@@ -193,3 +197,42 @@ def test_a_lost_node_shows_why_nothing_is_evicted_from_it():
     record(story, Decision(NODE, "all-zones-down", {}, (Saw(NODE, story.now, ("ready",)),), waits=True))
     story.now += 1
     assert story.explain("worker-1").steps[-1].rule == "all-zones-down"
+
+
+@pytest.mark.parametrize(
+    ("masters", "one", "other", "clause"),
+    [
+        (1, "w0 w1 w2", "m0", "w0, w1 and w2 were cut off from m0"),
+        (3, "w0", "m0 m1 m2", "w0 was cut off from the masters"),
+        (3, "m0", "w0 w1 w2", "m0 was cut off from w0, w1 and w2"),
+        (3, "m2 m1", "m0 w0 w1 w2 w3", "m1 and m2 were cut off"),
+    ],
+)
+def test_a_partition_names_both_sides_unless_one_is_all_the_rest(masters, one, other, clause):
+    machines = {f"apiserver-{n}": f"m{n}" for n in range(masters)} | {f"kubelet-{n}": f"w{n}" for n in range(4)}
+    cut = Effect("cut", tuple(one.split()), 0, 1, receivers=tuple(other.split()))
+    assert fault_clause(Fault("s1", "partition", "", 0, 1, (cut,)), machines) == clause
+
+
+def test_an_idle_pod_is_not_said_to_be_killed():
+    (fault,) = faults_of([InjectedFault("s1", "idle", "", "", 0, 1, ("pod/default/a",))])
+    assert fault_clause(fault, MACHINES) == "a was made idle"
+
+
+@pytest.mark.parametrize(
+    ("engine", "foreign", "role"),
+    [("etcd", {"store-0": "etcd"}, "leader"), ("etcd", {"store-0": "etcd"}, "follower"), ("raft", {}, "leader")],
+    ids=["etcd", "etcd without a leader", "a student's Raft"],
+)
+@pytest.mark.parametrize("has_api", [True, False])
+def test_a_store_that_notes_only_its_roles_is_foreign(engine, foreign, role, has_api):
+    story = two_pods() if has_api else Story()
+    story.note("role", {"term": 1, "role": role} | ({} if foreign else {"explained": False}), "store-0")
+    machines = {"store-0": "master-0"} | (MACHINES if has_api else {})
+    evidence = Evidence(story.notes, (), machines, story.now + 1, foreign, engine=engine)
+    assert Explainer(evidence).explain("leader:store").origin == "foreign"
+
+
+def test_a_diagram_does_not_say_that_a_missed_message_was_sent():
+    step = Step(0, "a", "waited", "rule", messages=(Message("b", "a", "raft.append*", missed=True),))
+    assert "h1--xh0: no raft.append message arrived" in as_mermaid(Answer("x", "X.", (step,), "fault"))

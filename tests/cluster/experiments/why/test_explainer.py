@@ -1,6 +1,7 @@
 """Answers about simulated runs, above all about what has not happened."""
 
 import json
+from dataclasses import replace
 from functools import cache
 
 import pytest
@@ -20,10 +21,34 @@ HELD = pod("held", nodeName="worker-0")
 HELD["metadata"]["finalizers"] = ["example.com/hold"]
 WEB = workload("Deployment", "web", replicas=1)
 SCALE = {"scale": {"object": "deployment/web", "replicas": 2}}
+DB = workload("StatefulSet", "db", replicas=1, serviceName="db", pod=PINNED)
+CUT = [{"isolate": "worker-1"}, {"wait": "4s"}]
+OUT_OF_SERVICE = {"spec": {"taints": [{"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}]}}
 STORIES = {
+    "forced": {
+        "objects": [DB],
+        "timeline": [*CUT, {"delete": {"targets": "pod:db-0", "grace": "0s"}}, {"kill": "kubelet-1"}],
+    },
+    "out of service": {
+        "objects": [DB],
+        "timeline": [*CUT, {"patch": {"object": "node/worker-1", "patch": OUT_OF_SERVICE}}],
+    },
+    "flap": {
+        "objects": [workload("DaemonSet", "agent")],
+        "timeline": [{"isolate": "worker-1", "for": "3s"}, {"wait": "6s"}],
+    },
+    "stall": {
+        "objects": [workload("Deployment", "web", replicas=2)],
+        "timeline": [
+            {"pause": "scheduler-0", "for": "1s"},
+            {"setImage": {"object": "deployment/web", "image": "nginx:1.28"}},
+            {"wait": "2s"},
+        ],
+    },
+    "no room": {"objects": [pod("big", cpu="9999")], "timeline": [{"pause": "scheduler-0"}]},
     "lost node": {
         "objects": [
-            workload("StatefulSet", "db", replicas=1, serviceName="db", pod=PINNED),
+            DB,
             workload("Deployment", "web", replicas=1, pod=PINNED),
             workload("DaemonSet", "agent", pod=pod("x", nodeSelector=PINNED["nodeSelector"])["spec"]),
             HELD,
@@ -39,6 +64,7 @@ STORIES = {
             {"setImage": {"object": "deployment/web", "image": "nginx:1.28"}},
         ],
     },
+    "no workers": {"objects": [WEB], "timeline": [{"poweroff": "workers"}, {"wait": "2s"}]},
     "no scheduler": {"objects": [WEB], "timeline": [{"kill": "scheduler-0"}, SCALE]},
     "no manager": {"objects": [WEB], "timeline": [{"isolate": "controller-manager-0"}, SCALE]},
     "no quorum": {
@@ -81,6 +107,7 @@ def actions(answer):
         ("lost node", "deploy/web", "waits because worker-1 lost power", "holds the rollout", ["poweroff"]),
         ("lost node", "held", "stays Terminating because apiserver-0 keeps", "example.com/hold", ["delete"]),
         ("lost node", "big", "stays Pending because scheduler-0 finds no node", "cpu", []),
+        ("no workers", "node/worker-1", "is NotReady because", "evict", ["poweroff"]),
         ("no scheduler", "web-", "stays Pending because scheduler-0 was killed", "choose a node", ["kill"]),
         ("no manager", "deploy/web", "waits because controller-manager-0 was cut off", "act on", ["isolate"]),
         ("no quorum", "leader:store", "no leader because store-0 was killed and store-2", "elected", ["kill", "pause"]),
@@ -119,3 +146,33 @@ def test_every_subject_has_an_answer_at_every_time(story):
             assert as_mermaid(answer).startswith("sequenceDiagram\n")
             times = [step["time"] for step in json.loads(json.dumps(as_data(answer), allow_nan=False))["steps"]]
             assert times == sorted(times)
+
+
+def test_the_writes_of_a_manager_that_died_before_their_answers_still_lead_to_the_fault():
+    _, evidence, at = played("lost node")
+    notes = [note for note in evidence.notes if note[4] != "decision" or not note[5]["revision"]]
+    answer = Explainer(replace(evidence, notes=notes)).explain("db-0", at)
+    writes = [step.text for step in answer.steps if step.rule == "change"]
+    assert writes == ["declared worker-1 not ready", "changed the taints of worker-1", "deleted db-0"]
+    assert actions(answer) == ["poweroff"]
+
+
+@pytest.mark.parametrize(
+    ("story", "subject", "words"),
+    [
+        ("forced", "db-0", "deleted db-0 by force, without waiting until it had stopped on worker-1"),
+        ("forced", "worker-1", "NotReady because worker-1 was cut off and kubelet-1 was killed."),
+        ("out of service", "db-0", "you changed the taints of worker-1"),
+        ("no room", "big", "stays Pending because scheduler-0 finds no node"),
+    ],
+)
+def test_a_later_act_is_named_only_for_its_own_part(story, subject, words):
+    (answer,) = answers(story, subject)
+    assert words in " ".join(as_text(answer).split())
+
+
+def test_a_workload_that_has_recovered_still_shows_what_had_held_it_up():
+    assert "not ready for a while because worker-1 was cut off" in played("flap")[0].explain("ds/agent").headline
+    answer = played("stall")[0].explain("deploy/web")
+    assert "got its newest pod" in answer.headline
+    assert actions(answer) == ["pause"]

@@ -37,3 +37,9 @@ def test_an_explainer_that_blames_the_latest_fault_is_refuted(monkeypatch):
 def test_the_harmless_faults_alone_cause_nothing(number):
     cluster, faults = judge.drawn(number)
     assert judge.happenings(judge.play(cluster, [fault for fault in faults if fault.is_harmless])) == set()
+
+
+@pytest.mark.parametrize("number", [17, 1105, 1147], ids=["unanswered deletion", "lost events", "one lost renewal"])
+def test_a_lost_message_neither_hides_a_cause_nor_becomes_one(number):
+    judged = judge.judge(number)
+    assert judge.meets_the_bar(judged), judge.misses(judged)

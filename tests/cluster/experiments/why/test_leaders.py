@@ -5,9 +5,15 @@ from math import inf
 
 import pytest
 
+from cluster._entrances.admin.why import evidence_in_run
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.report.chains import chains_of
+from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import SteadyState
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.loading import evidence_of_run
+from cluster._experiments.why.suggestions import suggestions
 from cluster._world.decisions.values import DECISION
 from cluster._world.journal_text import INFO, describe, level_of
 from tests.cluster.experiments.execution.scenarios import CLUSTER, STORE, make_scenario, simulated, step
@@ -90,3 +96,27 @@ def test_without_a_quorum_every_wait_leads_to_the_dead_members_and_is_noted_once
     for answer in failures(run, explainer):
         assert passes(answer, "requests-fail", "operation"), answer
     assert [note for note in run.records if note[4] == DECISION and late < note[0] < late + 3.9] == []
+
+
+def test_a_serializable_read_fails_because_the_members_that_it_asked_are_down():
+    workloads = files.load("old-reads-go-back").workloads
+    run, explainer = played(fault("kill", "members"), workloads=workloads)
+    waits = [note[5] for note in run.records if note[4] == DECISION and note[5]["rule"] == "requests-fail"]
+    assert any(kind != "store.*" for wait in waits for _, _, kind, *_ in wait["because"])
+    listed = [each.headline for each in suggestions(evidence_of_run(run))]
+    assert all(any(f"({function} " in headline for headline in listed) for function in ("read", "write"))
+    for answer in failures(run, explainer):
+        assert passes(answer, "requests-fail", "operation"), answer
+
+
+def test_the_scenario_of_the_first_guide_overwrites_the_entries_of_the_minority():
+    scenario = files.load("minority-with-leader")
+    decisions = [note for note in simulate(scenario, scenario.seed).records if note[4] == DECISION]
+    assert len({note[2] for note in decisions if note[5]["rule"] == "raft-truncate"}) == 2
+
+
+def test_a_lost_member_neither_blocks_the_hub_nor_gives_the_main_chain():
+    run = simulate(files.load("cluster-lost"), 0)
+    answer = Explainer(evidence_in_run(run)).explain("leader:federation-manager", run.strikes[0].until - 0.1)
+    assert answer.origin == "start"
+    assert chains_of(run, Verdict("holds", "", ()), 3).main is None
