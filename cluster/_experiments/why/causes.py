@@ -17,10 +17,10 @@ from cluster._experiments.why.indexes import Indexes
 from cluster._experiments.why.obstacles import LEADERS_MESSAGES, Hits, Obstacle, Span, instant
 from cluster._experiments.why.processes import Downtime, component_of, kubelet_of
 from cluster._experiments.why.words import change_text, hit_text, title
-from cluster._kubernetes.apiserver.admission.tolerationseconds import NOT_READY, UNREACHABLE
 from cluster._world.decisions.values import Awaited, Counted, Earlier, Saw, Silence, Started, Struck, Trigger
 from cluster._world.decisions.words import sentence
 
+_TAINTS_OF_LOSS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 MAX_ALIKE = 3
 """Of many pods or hosts in the same situation, so many are followed."""
 
@@ -59,6 +59,11 @@ class Causes:
             return derived(replace(step, host=write.apiserver, text=f"{text} at your request"), [fault_link(fault)])
         if change.by == "user":
             return Link(write, replace(step, host=YOU, rule="request"), origin="request", clause=f"you {text}")
+        return self._without_decision(write, step)
+
+    def _without_decision(self, write: Write, step: Step) -> Link:
+        """Explains the write of a program that has noted no reason for it."""
+        change, text = write.change, step.text
         if change.by == "foreign" or change.writer in self.indexes.evidence.foreign:
             step = replace(step, text=f"{text}; this program records no reasons")
             return Link(write, step, origin="foreign", clause=f"{step.host} {text}, for reasons of its own")
@@ -103,7 +108,7 @@ class Causes:
         if "deleting" in change.aspects:
             return self._expired_toleration(write)
         node = change.subject if is_node else f"Node/{change.node}"
-        if is_unready or any(changes.tainting(node, change.revision, key) is write for key in (NOT_READY, UNREACHABLE)):
+        if is_unready or any(changes.tainting(node, change.revision, key) is write for key in _TAINTS_OF_LOSS):
             marks = changes.back_from(node, change.revision, ("ready",))
             return self.written(next((mark for mark in marks if not mark.change.aspects["ready"]), None))
         return []
