@@ -64,7 +64,7 @@ class FailedRequests:
 
     def served_locally(self, server: Address, kind: str) -> None:
         """A request that needs no leader says nothing about the failures of other kinds."""
-        if all(failure.kind == kind for failure in self._failures.values()):
+        if all(failure.kinds == f"{kind}*" for failure in self._failures.values()):
             self.served(server)
 
     def served(self, server: Address) -> None:
