@@ -44,6 +44,9 @@ class RecordingWorld:
     def time(self) -> float:
         return 100.0
 
+    def note_fault(self, event, data):
+        pass
+
     async def call(self, op: str) -> Mapping[str, Any]:
         assert op == "hosts"
         return {name: {"machine": machine, "state": self.states[name]} for name, machine in self.hosts.items()}
