@@ -27,14 +27,14 @@ from cluster._base.compiled import LIBRARY, MANIFEST, PLAIN, ROOT, SUFFIX, VARIA
 CORES = {
     "cluster/_kubernetes/api": "walkers",
     "cluster/_world": "hindrances raft_summary rpc rpc_batching ruleset stream wire",
-    "cluster/_world/decisions": "failed_requests",
+    "cluster/_world/decisions": "failed_requests values",
     "cluster/_world/sim": "disk host loop owner",
     "store": "codec duties member",
     "store/client": "client requests router",
     "store/mvcc": "history leases lessor rows space transactions watchers",
     "store/raft": "adaptive_timeout confchange config decisions election follower leader log messages node "
     "progress quorum read_index state",
-    "store/server": "commands kv_service maintenance pending sessions snapshotter "
+    "store/server": "admin_service commands kv_service maintenance pending sessions snapshotter "
     "state_machine storage term_guard watch_service",
     "store/wal": "format log records",
 }
