@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
+from cluster._experiments.checkers.gaps import Gap
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run, TimelineEvent
@@ -70,6 +71,8 @@ class Finding:
     """The writes whose fate it knows, if these are not all that it has read. Only they count as at risk."""
     untested: Sequence[str] = field(default=(), compare=False)
     """A clause for each anomaly that it has seen, and that its options let pass. The verdict keeps them."""
+    gaps: Sequence[Gap] = field(default=(), compare=False)
+    """What its outcome seems to cover, and does not. The verdict keeps them."""
 
     @property
     def sentence(self) -> str:
@@ -218,6 +221,8 @@ class Verdict:
     """Each volume that a power cut has robbed of data or had to spare, after the name of that fault."""
     risk: Risk | None = None
     """What was at risk, if it holds and a fault has struck what its clients asked."""
+    gaps: tuple[Gap, ...] = field(default=(), compare=False)
+    """What `untested` says in words, as values with keys. The most important one is first."""
 
     @property
     def could_not_start(self) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import difflib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
@@ -45,6 +45,7 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.crash_points import last_crash_point
 from cluster._experiments.checkers.datatypes import check as datatypes_check
 from cluster._experiments.checkers.federation import cluster_failover, convergence, hub_loss, once, replicas
+from cluster._experiments.checkers.gaps import Gap, ranked
 from cluster._experiments.checkers.grounds import OF_PODS, Grounds
 from cluster._experiments.checkers.kubernetes import (
     api_watches,
@@ -226,10 +227,16 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if not verdict.about:
         subject = _subject_of_all(grounds, results)
         verdict = replace(verdict, subject=subject.name, about=subject.about)
-    untested = () if verdict.could_not_start else _untested(grounds, results)
+    verdict = replace(verdict, gaps=() if verdict.could_not_start else ranked(_gaps(grounds, results)))
+    untested = () if verdict.could_not_start else (*map(str, verdict.gaps), *_untested(grounds, results))
     losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
     risk = _risk(grounds, results) if verdict.outcome == "holds" else None
     return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses, risk=risk)
+
+
+def _gaps(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Gap]:
+    for result in results:
+        yield from result.finding.gaps
 
 
 def _risk(grounds: Grounds, results: Sequence[CheckResult]) -> Risk | None:
