@@ -87,6 +87,7 @@ API = ("cluster._kubernetes.api",)
 REACH = ("cluster._kubernetes.client", *API, *TALK)
 LIBRARY = (
     "store",
+    "cluster._experiments.controls",
     "cluster._experiments.hunt",
     "cluster._experiments.survival",
     "cluster._experiments.why",
@@ -276,6 +277,16 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._kubernetes.topology",
         "cluster._base.units",
         *REACH,
+    ),
+    "cluster._experiments.controls": (
+        "cluster._base.units",
+        "cluster._containers.simulated",
+        "cluster._experiments.checkers",
+        "cluster._experiments.execution",
+        "cluster._experiments.history",
+        "cluster._experiments.scenario",
+        *API,
+        *GROUND,
     ),
     "cluster._experiments.hunt": (
         "cluster._kubernetes.api",

@@ -216,6 +216,10 @@ def _never_cut(peer: Address) -> str:
     return ""
 
 
+def _never_disabled(mechanism: str) -> bool:
+    return False
+
+
 def ignore_mark(name: str) -> None:
     return None
 
@@ -247,6 +251,9 @@ class Host:
     cut_from: Callable[[Address], str] = _never_cut
     """Returns the id of a partition that stops all messages to that host or all from it, or "". Only the model of TCP
     in cluster/_world/retransmission.py may know that."""
+    is_disabled: Callable[[str], bool] = _never_disabled
+    """Returns whether a control run has switched off the mechanism of this name. That happens while the component
+    runs, so it has to ask at each use."""
 
 
 Component = Callable[[Host], Awaitable[None]]

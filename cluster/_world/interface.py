@@ -82,6 +82,9 @@ class World(Protocol):
 
         Returns what `cut` has done to each volume that a real container has mounted there since the last power cut."""
 
+    async def disable(self, mechanisms: Sequence[str]) -> None:
+        """Switches mechanisms off for good, on all present and later hosts (`Host.is_disabled`)."""
+
     async def sync_volumes(self) -> None:
         """Lets all that has been written to tracked volumes count as durable."""
 

@@ -53,6 +53,9 @@ class MemberWorld:
     async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
         return await self.whole.poweroff(self._outward(machine), cut)
 
+    async def disable(self, mechanisms: Sequence[str]) -> None:
+        await self.whole.disable(mechanisms)
+
     async def sync_volumes(self) -> None:
         await self.whole.sync_volumes()
 

@@ -55,6 +55,9 @@ class Runner:
         if scenario.nemesis is not None:
             remedy = "use `capstan.run`, which draws them, or print one plan with `scenario show FILE --seed N`"
             raise UsageError("the faults of its `nemesis` have not been drawn", place=scenario.place, remedy=remedy)
+        if scenario.disabled and environment.spec is not None:
+            text = "`disabled` breaks a cluster for good, so it needs a cluster of the run's own"
+            raise UsageError(text, place=scenario.place, remedy="run it in a new cluster")
         spec = environment.spec or cluster_spec(scenario, environment)
         self.world = world
         self.scenario = scenario
@@ -85,6 +88,8 @@ class Runner:
         try:
             await self._boot()
             await self._wait_steady()
+            if self.scenario.disabled:
+                await self.world.disable(self.scenario.disabled)
             await self.workloads.start()
             self.log.start_phase("timeline")
             await self.workloads.unless_aborted(self._timeline.run())

@@ -306,3 +306,5 @@ class Scenario:
     """Whether the file names that folder. Otherwise it is the file's own."""
     application: str = ""
     """The labels of pods that belong to the application although they only connect to it, as replicas may."""
+    disabled: tuple[str, ...] = ()
+    """The mechanisms that are switched off when the timeline begins. They are no faults, so they excuse nothing."""

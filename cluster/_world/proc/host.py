@@ -146,6 +146,7 @@ def build_host(
         note=note,
         power=power,
         cut_from=network.cut_from,
+        is_disabled=network.disabled.__contains__,
         faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), bus.hindrances),
     )
     return HostHandle(host, bus, disk, journal, network)

@@ -174,6 +174,9 @@ class ProcWorld:
         losses = await self.call("poweroff", machine=machine, cut=asdict(cut or PowerCut()))
         return [VolumeLoss.from_data(each) for each in losses or ()]
 
+    async def disable(self, mechanisms: Sequence[str]) -> None:
+        await self.call("disable", mechanisms=list(mechanisms))
+
     async def sync_volumes(self) -> None:
         await self.call("sync-volumes")
 

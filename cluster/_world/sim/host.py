@@ -125,6 +125,8 @@ class SimNetwork:
         self.rng = Random(f"{seed}/network")
         self.random = self.rng.random
         self.rules = RuleSet()
+        self.disabled: set[str] = set()
+        """The mechanisms that a control run has switched off."""
         self.hosts: dict[Address, SimHost] = {}
         self.latency = (0.0002, 0.001)
         """Seconds between two machines, uniform; on one machine a fifth of it."""
@@ -455,6 +457,7 @@ def make_host(
         note=note,
         power=power,
         cut_from=cut_from,
+        is_disabled=network.disabled.__contains__,
         mark=_mark,
         faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}"), boot.hindrances),
     )

@@ -202,6 +202,9 @@ class SimWorld:
             self.network.note(host, host.boot, "resume", {})
             self.network.redeliver(host)
 
+    async def disable(self, mechanisms: Sequence[str]) -> None:
+        self.network.disabled.update(mechanisms)
+
     async def skew(self, machine: str, *, offset: float = 0.0, rate: float = 1.0) -> None:
         m = self._machine(machine)
         m.offset, m.rate, m.since = offset, rate, self.time()

@@ -119,7 +119,18 @@ class Guest:
         rng = Random(f"{seed}/{name}/{boot}")
         faults = ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), self.bus.hindrances)
         self.host = Host(
-            name, machine, boot, self.clock, rng, self.bus, self._disk, self.links, self._note, faults, ports=self.bus
+            name,
+            machine,
+            boot,
+            self.clock,
+            rng,
+            self.bus,
+            self._disk,
+            self.links,
+            self._note,
+            faults,
+            ports=self.bus,
+            is_disabled=network.disabled.__contains__,
         )
         self._log.info("started (boot %d, in %s, pid %d)", boot, pack.host.name, os.getpid())
         self._note("boot", {})

@@ -124,6 +124,8 @@ class FaultRegistry:
 
     def __init__(self, broadcaster: Broadcaster, event_log: EventLog, time: WorldTime, *, drifting: bool) -> None:
         self.rules = RuleSet()
+        self.disabled: set[str] = set()
+        """The mechanisms that a control run has switched off."""
         self.skews: dict[str, tuple[float, float, float]] = {}
         """machine -> offset, rate, world time since when the rate applies."""
         self.drifts: dict[str, float] = {}
@@ -228,6 +230,10 @@ class FaultRegistry:
             is_same_setting = type(rule) is type(ended) and rule.src == ended.src
             if to == key and is_same_setting:
                 self._aside[id] = rule, borrower
+
+    async def disable(self, mechanisms: list[str]) -> None:
+        self.disabled.update(mechanisms)
+        await self._broadcaster.send({"op": "disable", "mechanisms": mechanisms})
 
     async def skew(self, machine: str, offset: float, rate: float) -> None:
         skew = self.skews[machine] = (offset, rate, self._time())

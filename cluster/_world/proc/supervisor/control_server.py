@@ -8,6 +8,7 @@ Operations, each {op, req, ...} -> ok:
     poweroff {machine, cut} -> [VolumeLoss]                  crash-points {} -> {rule: CrashProgress}
     sync-volumes {}
     poweron {machine} -> {}                                  skew {machine, offset, rate} -> {}
+    disable {mechanisms} -> {}
     drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
     rules {} -> [data], those in force                       revive {name} -> {}: boot it, unless a fault holds it
@@ -151,6 +152,7 @@ class ControlServer:
             "sync-volumes": lambda c, m: s.fork.call("sync-volumes"),
             "crash-points": lambda c, m: s.crash_points(),
             "poweron": lambda c, m: held.poweron(c.sender(m), m),
+            "disable": lambda c, m: s.faults.disable([str(name) for name in m["mechanisms"]]),
             "skew": lambda c, m: held.skew(c.sender(m), m),
             "fault": lambda c, m: held.install(c.sender(m), m),
             "heal": lambda c, m: held.heal(c.sender(m), m.get("id"), is_undone=bool(m.get("undone"))),

@@ -179,6 +179,7 @@ class Supervisor:
             "rules": [] if record.pack else self.faults.data(),
             "closed_ports": [] if record.pack else sorted(self._closed_ports.names - {record.name}),
             "taps": self.taps.data(),
+            "disabled": sorted(self.faults.disabled),
             "skew": self.faults.skew_of(record.machine),
             "log": str(self.layout.log(record.name)),
             "log_level": self.config.log_level,

@@ -7,6 +7,7 @@ The supervisor keeps it up to date by directives on the control socket, which no
     {op: ports, version, lamport, closed: [name, ...], cleared: [name, ...], ended: name or ""}
     {op: skew,  version, lamport, machine, skew: [offset, rate, since]}
     {op: drift, version, lamport, machine, rate}
+    {op: disable, version, lamport, mechanisms: [name, ...]}
     {op: taps,  version, lamport, taps: {path of a socket: [hosts, peers, kinds]}}      all readers (tap.py)
     {op: poll,  version, lamport}                          only to be answered
     and each is answered by {op: ack, version, lamport, evidence: {rule: [[src, dst, hit, passed], ...]},
@@ -114,6 +115,8 @@ class NetworkState:
         self.rejected_peers: Mapping[str, int] = {}
         """Refused connections (curve_auth.py)."""
         self.rules = RuleSet()
+        self.disabled: set[str] = set()
+        """The mechanisms that a control run has switched off."""
         self.taps: dict[str, Tap] = {}
         self.skew = (0.0, 1.0, 0.0)
         self.drifting_loop: DriftingLoop | None = None
@@ -176,6 +179,7 @@ class NetworkState:
         self._apply({"op": "peers", "set": settings["peers"], "gone": []})
         self.closed_ports = set(settings.get("closed_ports", ()))  # an earlier release's supervisor sends none
         self._set_taps(settings.get("taps", {}))
+        self.disabled.update(settings.get("disabled", ()))
         self.skew = tuple(settings["skew"])
         self.version = self._arrived = settings["version"]
         self._rules(settings["rules"])
@@ -278,6 +282,8 @@ class NetworkState:
                 self._peer_changed(name)
         elif op == "ports":
             self._ports_changed(message)
+        elif op == "disable":
+            self.disabled.update(message["mechanisms"])
         elif op == "taps":
             self._set_taps(message["taps"])
         elif op == "skew" and message["machine"] == self.machine:
