@@ -103,6 +103,8 @@ class KubeletContext:
         """Returns the address of a pod's new sandbox, and frees its old one. Raises StatusError if none is free."""
         now = self.host.clock.monotonic()
         self.pool.release(uid, now)
+        if self.host.is_disabled("address-allocation") and (taken := self.pool.held()):
+            return next(iter(taken.values()))
         ip = self.pool.allocate(uid, now)
         if not self.config.packed:  # thousands of nodes would each sync a file for every pod
             self.spawn(self._last_address.save(ip))

@@ -26,6 +26,8 @@ class PodManager:
 
     def adopt(self, containers: Sequence[Container]) -> None:
         """The containers that the runtime had at boot. Call it before the first `observe`."""
+        if self._context.host.is_disabled("container-adoption"):
+            return
         self._found.update((uid, []) for uid in self._context.runtime.pods_with_files())
         for container in containers:
             self._found.setdefault(container.key.pod, []).append(container)
@@ -75,6 +77,8 @@ class PodManager:
 
     async def remove_orphans(self) -> None:
         """Stop and remove the containers of pods that the first list does not have."""
+        if any(map(self._context.host.is_disabled, ("kubelet", "pod-termination"))):
+            return
         await self._stop_orphans()
         orphans = sorted(self._found)
         self._found.clear()

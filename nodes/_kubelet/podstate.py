@@ -49,6 +49,11 @@ class BackoffRules:
         settle = Backoff(min(timing.pod_sync, crash.first), max(timing.pod_sync, crash.first))
         return cls(crash, settle, timing.pod_sync_retry)
 
+    def without_backoff(self) -> BackoffRules:
+        """Keeps a short wait, so that a container which ends at once does not occupy a whole core."""
+        wait = self.crash.first / 4
+        return BackoffRules(Backoff(wait, wait), self.settle)
+
     def until_restart(self, streak: int, facts: ContainerFacts) -> float:
         """Returns the seconds from a container's end to its next start."""
         delay = self.crash.delay(streak)

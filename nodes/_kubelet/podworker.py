@@ -179,7 +179,7 @@ class PodWorker:
 
     def _sync(self) -> None:
         self._pending = None
-        if self._finishing:
+        if self._finishing or self._is_disabled():
             return
         now = self._context.instant()
         self._resizer.sync()
@@ -189,7 +189,7 @@ class PodWorker:
                 self.facts = replace(self.facts, ending_since=now.mono)
         elif self.facts.mounted and not self.facts.ip:
             self._make_sandbox(pod, now)
-        outcome = compute_pod_actions(pod, self.facts, self._context.rules, now)
+        outcome = self._compute_actions(pod, now)
         for action in outcome.actions:
             self._carry_out(action)
         self._update_probers()
@@ -197,6 +197,20 @@ class PodWorker:
         self.log.note_wait(self.log.decide.wait(outcome, self._volumes.problem))
         retry = self._context.config.timing.pod_sync if self._resizer.deferred else NEVER
         self._schedule_wake(min(outcome.wake_at - now.mono, retry))
+
+    def _is_disabled(self) -> bool:
+        is_disabled = self._context.host.is_disabled
+        if is_disabled("pod-termination") and (self.facts.removed or meta.deleting(self.pod)):
+            return True
+        return is_disabled("kubelet")
+
+    def _compute_actions(self, pod: Object, now: Instant) -> PodActions:
+        rules, is_disabled = self._context.rules, self._context.host.is_disabled
+        if is_disabled("restart-policy"):
+            pod = {**pod, "spec": {**pod["spec"], "restartPolicy": "Always"}}
+        if is_disabled("crash-backoff"):
+            rules = rules.without_backoff()
+        return compute_pod_actions(pod, self.facts, rules, now)
 
     def view(self) -> Object:
         """The pod with our latest status, whether or not the apiserver has it yet. A terminal phase that others have

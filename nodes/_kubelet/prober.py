@@ -60,6 +60,8 @@ class Prober:
 
     @property
     def health(self) -> Health:
+        if self._context.host.is_disabled("readiness-probes"):
+            return health(self._specs, {**self._outcomes, "readiness": True})
         return health(self._specs, self._outcomes)
 
     def prime(self, started: bool, ready: bool) -> None:

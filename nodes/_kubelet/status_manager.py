@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.workload import deferral
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.decision_log import DecisionLog
@@ -103,6 +103,9 @@ class StatusManager:
             self._task = self._context.spawn(self._write())
 
     def _is_unwritten(self) -> bool:
+        is_disabled = self._context.host.is_disabled
+        if is_disabled("kubelet") or (is_disabled("readiness-reports") and views.pod_ready({"status": self._status})):
+            return False
         return bool(self._status) and _differs(self._status, self._written)
 
     async def _write(self) -> None:

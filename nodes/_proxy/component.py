@@ -148,6 +148,8 @@ class Proxy:
                 self._policy_input_changed(kind, None, obj)
 
     def _policy_input_changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        if self._host.is_disabled("policy-updates") and self._host.name == "proxy-0":
+            return
         key = meta.key_of(new or old or {})
         if self._policies.set(kind, key, None if new is None else network_policy.essentials(kind, new)):
             assert self._programmer is not None
@@ -184,6 +186,8 @@ class Proxy:
         self._on_changes(changes)
 
     def slice_changed(self, old: Object | None, new: Object | None) -> None:
+        if self._host.is_disabled("proxy"):
+            return
         changes = self.table.slice(old, new)
         if not all(changes.ready.values()):
             self._host.mark("service-without-endpoints")

@@ -152,6 +152,8 @@ class _Proxy:
 
     def _record(self) -> bool:
         """Returns whether anything has changed."""
+        if self._host.is_disabled("proxy"):
+            return False
         recorded, self._recorded = self._recorded, {}
         changed = [service for service, before in recorded.items() if self._table.ready(service) != before]
         # All followers of the shared table decide alike, so the first of them gives the reason for hundreds.

@@ -7,6 +7,23 @@ MECHANISMS: dict[str, str] = {
     "syncs": "Disks ignore syncs.",
     # controllers and Leases
     # the scheduler, kubelets, proxies, apiservers and federations
+    "scheduler": "The scheduler binds no pods.",
+    "taint-filter": "The scheduler binds pods to nodes whose taints they do not tolerate.",
+    "affinity-filter": "The scheduler binds pods to nodes that they do not select.",
+    "port-filter": "The scheduler binds pods to nodes on which their host ports are taken.",
+    "resource-filter": "The scheduler binds pods to nodes without room for them.",
+    "node-removal": "The scheduler binds pods to a deleted node.",
+    "kubelet": "Kubelets keep their nodes Ready, but start, stop and report no containers.",
+    "pod-termination": "Kubelets do not stop deleted pods.",
+    "container-adoption": "A restarted kubelet does not know the containers that still run.",
+    "address-allocation": "A new pod gets the address of another pod on its node.",
+    "readiness-probes": "Every readiness probe counts as passed.",
+    "readiness-reports": "Kubelets never report that a pod is ready.",
+    "restart-policy": "Kubelets treat every pod's restartPolicy as Always.",
+    "crash-backoff": "Kubelets restart a crashing container without a back-off.",
+    "proxy": "Proxies ignore changes of endpoints.",
+    "policy-updates": "The proxy of the first worker ignores changes of NetworkPolicies.",
+    "graceful-deletion": "Apiservers remove a deleted object at once, despite its grace period and finalizers.",
     # applications
 }
 """Maps each name to what happens without that mechanism."""

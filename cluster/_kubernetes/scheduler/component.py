@@ -23,7 +23,7 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.election import lead
 from cluster._kubernetes.client.informer import Informer, InformerSet
 from cluster._kubernetes.client.workload import TimeSlice
-from cluster._kubernetes.scheduler import decisions
+from cluster._kubernetes.scheduler import decisions, misplacement
 from cluster._kubernetes.scheduler.binding import Binder
 from cluster._kubernetes.scheduler.cycle import ScheduleResult, SchedulingCycle, kinds_needed
 from cluster._kubernetes.scheduler.infos import PodInfo
@@ -177,6 +177,7 @@ class LeaderSession:
             for name, profile in config.all_profiles().items()
         }
         """One for each schedulerName that is ours."""
+        self._misplacer = misplacement.Misplacer(self.snapshot)
         self._queue = SchedulingQueue(
             backoff_start=timing.scheduler_backoff_start,
             backoff_max=timing.scheduler_backoff_max,
@@ -234,6 +235,7 @@ class LeaderSession:
         if new is None:
             if old is not None:
                 self.snapshot.remove_node(meta.name_of(old))
+                self._misplacer.deleted_node = self._misplacer.deleted_node or meta.name_of(old)
             return
         # Heartbeats change a node's status every few seconds, and nothing that matters here.
         if old is not None and _node_facts(old) == _node_facts(new):
@@ -327,7 +329,7 @@ class LeaderSession:
     async def _schedule_one(self, key: str) -> Coroutine[Any, Any, None] | None:
         """The errand that follows from the decision about this pod, None if there is none."""
         pod = self._cache.get("Pod", *meta.split_key(key))
-        if pod is None or not self._needs_scheduling(pod):
+        if pod is None or not self._needs_scheduling(pod) or self.host.is_disabled("scheduler"):
             self._queue.remove(key)
             return None
         if key in self._preempting:
@@ -338,7 +340,7 @@ class LeaderSession:
         if await self._scheduler.follow(kinds_needed(info, self.snapshot)):
             return await self._schedule_one(key)  # the pod may have changed meanwhile
         with self._deciding:
-            decision = self._cycles[scheduler_name(pod)].schedule(info)
+            decision = self._misplace(info) or self._cycles[scheduler_name(pod)].schedule(info)
         if decision.node:
             self.snapshot.assume(info, decision.node)
             self.snapshot.drop_nomination(key)
@@ -364,6 +366,11 @@ class LeaderSession:
             return self._record_unschedulable(pod, decision.message, None)
         self.snapshot.drop_nomination(key)
         return self._record_unschedulable(pod, decision.message, "")
+
+    def _misplace(self, info: PodInfo) -> ScheduleResult | None:
+        disabled = tuple(filter(self.host.is_disabled, misplacement.MECHANISMS))
+        node = self._misplacer.choose(info, disabled, self._loop.time())
+        return ScheduleResult(node, feasible_nodes=1) if node else None
 
     async def _record_unschedulable(self, pod: Object, message: str, nominated: str | None) -> None:
         await self._writes.unschedulable(pod, message, nominated)

@@ -512,9 +512,12 @@ class WriteVerbs:
     async def remove(self, kind: Kind, key: str, call: Call, options: strategy.DeleteOptions) -> Object:
         """Delete the object at `key`, or begin to."""
         now = self._host.clock.now()
+        removes_at_once = self._host.is_disabled("graceful-deletion")
 
         def change(old: Object) -> PreparedWrite:
             outcome = strategy.prepare_delete(kind, old, options, now)
+            if removes_at_once and outcome.obj is not None:
+                outcome = replace(outcome, remove=True)
             # Of what goes at once, Kubernetes marks only a pod. Clients on the bus read the mark (`is_removed`).
             is_unmarked = outcome.remove and _over_https(call) and kind.key != "Pod"
             return replace(outcome, obj=old) if is_unmarked else outcome
