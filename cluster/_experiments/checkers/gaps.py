@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 WORDS: Mapping[str, str] = {
-    "side-without-clients": "the partition had clients at {served}, and none at {unserved}",
+    "side-without-clients": "the partition had clients {served}, and none at {unserved}",
     "await-never-false": "`{condition}` was never false, so it shows no reaction to the fault",
 }
 """The order is the rank: a gap that is more likely to make the whole experiment worthless comes earlier."""

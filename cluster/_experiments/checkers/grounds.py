@@ -37,6 +37,7 @@ from cluster._experiments.checkers.crash_points import with_crash_point
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.checkers.options import Options
+from cluster._experiments.checkers.partition_sides import Sides, sides_of
 from cluster._experiments.checkers.risk import Exposure
 from cluster._experiments.checkers.stand_ins import StandIn, among, stand_ins, unenforced
 from cluster._experiments.checkers.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
@@ -92,6 +93,7 @@ class Grounds:
         self.unrisked: dict[str, None] = {}
         """A clause for each thing that the ok of a check of data seems to cover, although it was not at risk."""
         self._exposures: dict[Application | None, Exposure] = {}
+        self._sides: dict[tuple[Application | None, bool], Sides | None] = {}
         self._recorded = run
         self._availability = availability
         self._missed = None if misses_expected else run_validity.first_missed(run)
@@ -119,7 +121,20 @@ class Grounds:
         subject = self.subjects.of_check(check, options)
         self.judged.append(subject)
         case = _Case(check, options, subject, own_clients_read(self._recorded, check, options))
-        return replace(self._in_clusters(name, case), subject=subject.name, about=subject.about)
+        finding = self._with_sides(self._in_clusters(name, case), case)
+        return replace(finding, subject=subject.name, about=subject.about)
+
+    def _with_sides(self, finding: Finding, case: _Case) -> Finding:
+        """Returns an ok of operations with the sides of a partition on which the subject had clients."""
+        needs, application = case.check.needs, case.subject.application
+        if finding.outcome != "ok" or not case.subject.about or not (needs.clients or needs.of_all_types):
+            return finding
+        key = application, case.is_of_data
+        if key not in self._sides:
+            self._sides[key] = sides_of(self._recorded, application, judges_data=case.is_of_data)
+        if (sides := self._sides[key]) is None:
+            return finding
+        return replace(finding, because=(*finding.because, sides.sentence), gaps=(*finding.gaps, *sides.gaps))
 
     def exposure(self, application: Application | None) -> Exposure:
         """Returns what the faults could do to an application, or without one to the store."""

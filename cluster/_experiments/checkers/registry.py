@@ -17,6 +17,7 @@ from cluster._experiments.checkers import (
     inspection,
     own_check,
     raft,
+    reactions,
     run_validity,
 )
 from cluster._experiments.checkers.checker import (
@@ -237,6 +238,7 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
 def _gaps(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Gap]:
     for result in results:
         yield from result.finding.gaps
+    yield from reactions.without_reaction(grounds.run)
 
 
 def _risk(grounds: Grounds, results: Sequence[CheckResult]) -> Risk | None:

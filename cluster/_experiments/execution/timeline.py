@@ -15,6 +15,7 @@ from typing import Any, Literal
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution import injector
 from cluster._experiments.execution.answers import answers_so_far, await_answers
+from cluster._experiments.execution.await_tracker import AwaitTracker
 from cluster._experiments.execution.conditions import ConditionEvaluator
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import describe_changes, directions_of, link_of, proof_of
@@ -67,6 +68,8 @@ class Timeline:
         self._changes = [
             c for c in _conditions(context.scenario.timeline) if c.predicate in ("changed", "changed hands")
         ]
+        awaits = (step for step in walk_steps(context.scenario.timeline) if step.action == "await")
+        self._awaits = AwaitTracker(observer, (step.args["condition"] for step in awaits if not _expects_never(step)))
 
     async def run(self) -> None:
         """Carry out all entries. Returns when the last has ended, and not before the scenario's `seconds` are over. An
@@ -173,6 +176,7 @@ class Timeline:
                 if _is_fault(step):
                     await self._hold_first_fault()
                     self.abort = None
+                    await self._awaits.before_fault()
                 act = ActionContext(self.context, self.resolver, self.observer, step, rng)
                 parent, _, last = path.rpartition("/")
                 number = int(last.partition("#")[0])
@@ -225,9 +229,12 @@ class Timeline:
 
     async def _await(self, step: Step) -> None:
         condition: Condition = step.args["condition"]
-        never = step.args.get("expect", "yes") == "never"
+        never = _expects_never(step)
         text = f"await {condition.text} ({'never ' if never else ''}within {step.within:g} s)"
+        await self._awaits.look()
         outcome = await self.conditions.expect(condition, step.within, text, step.place, never=never)
+        if not never and self._awaits.end_wait(condition) and outcome == "ok":
+            self._log.amend_timeline_event(never_false=True)
         # In a timeline without faults, the condition is what the scenario tests, and its failure is a violation.
         if outcome == "violated" and self.abort and any(map(_is_fault, walk_steps(self.context.scenario.timeline))):
             self._log.fail(f"{step.place}: {self._log.timeline_events[-1].text}", f"await {condition.text}")
@@ -343,6 +350,7 @@ class Timeline:
         """Stop all entries that are going on, then undo all faults, the latest first."""
         for task in [*self._repeating, *self._tasks]:
             task.cancel()
+        self._awaits.stop()
         await asyncio.gather(*self._repeating, *self._tasks, return_exceptions=True)
         for last_try in (False, True):
             for fault in reversed(list(self._active_faults)):
@@ -358,6 +366,10 @@ def _is_brief(fault: ActiveFault, undone_at: float, logged: InjectedFault) -> bo
     """Returns whether a fault had no time to act. A drain has done its work by the time at which it is in force."""
     lasted = logged.planned if undone_at == fault.expires else undone_at - fault.in_force_at
     return lasted < AT_ONCE and not logged.evictions
+
+
+def _expects_never(step: Step) -> bool:
+    return step.args.get("expect") == "never"
 
 
 def _is_fault(step: Step) -> bool:

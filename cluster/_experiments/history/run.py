@@ -207,6 +207,8 @@ class TimelineEvent:
     host: str = ""
     raised: str = ""
     """The host that has ended by itself, if that is the event, and in the simulator the type of its exception."""
+    never_false: bool = False
+    """The condition of an `await` has held ever since before a fault, so it shows no reaction."""
 
 
 @dataclass(frozen=True, slots=True)

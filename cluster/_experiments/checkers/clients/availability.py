@@ -31,6 +31,7 @@ from cluster._experiments.checkers.fault_windows import DURING_OPTION, counted_w
 from cluster._experiments.checkers.numbers import apart, counted, percent
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.own_clients import report_of
+from cluster._experiments.checkers.partition_sides import place_of_clients
 from cluster._experiments.history.record import OUTCOMES
 from cluster._experiments.history.run import Run
 
@@ -91,7 +92,7 @@ def _check_availability(run: Run, options: Options) -> Finding:
         return nothing_to_check("availability", matching_operations(run))
     figures = {"answered": found.answered, "refused": found.refused, "unanswered": found.unanswered}
     figures["silence"] = found.silence.seconds
-    summary, sentences = _summary(found, options), _describe(run, found.requests, found.left_out)
+    summary, sentences = _summary(run, found, options), _describe(run, found.requests, found.left_out)
     if options["within"] is None and found.answered < 1:
         sentences.append(_silence(found))
     if found.not_chosen:  # the summary is long already, and the scenario itself has asked for this
@@ -132,33 +133,44 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
     )
 
 
-def _summary(found: _Measurement, options: Options) -> str:
+def _summary(run: Run, found: _Measurement, options: Options) -> str:
     """Returns the sentence that may become the verdict. The causes are left to the sentences below it."""
     least, most, answered = options["atLeast"], options["atMost"], found.answered
-    parts = [_shares(found, percent(answered, least, most))]
+    which, is_ok = _counted_requests(run, found, options), not (found.too_few or found.too_many or found.too_long)
     if most is not None and answered > most and not found.too_many:
-        parts.append(f"{counted(found.late, 'answer')} came only when the fault was over")
-    if found.too_few:
+        in_time = percent(answered - found.late / len(found.requests), most)
+        late = f"{counted(found.late, 'answer')} came only when the fault was over"
+        parts = [f"{in_time} of {which} were answered, and {late}"]
+    else:
+        parts = [f"{percent(answered, least, most)} of {which} were answered{_failures(found)}"]
+    if found.too_few or (is_ok and least is not None):
         parts.append(f"at least {percent(least, answered)} must be answered")
-    if found.too_many:
+    if found.too_many or (is_ok and most is not None):
         parts.append(f"at most {percent(most, answered)} may be answered")
     if found.too_long:
         parts.append(f"{_silence(found)}, more than {apart(options['within'], found.silence.seconds, digits=2)} s")
     elif options["within"] is not None:
-        parts.append(_silence(found))
+        parts.append(f"{_silence(found)}, and {options['within']:g} s are allowed")
     return "; ".join(parts)
 
 
-def _shares(found: _Measurement, answered: str) -> str:
-    total = len(found.requests)
+def _counted_requests(run: Run, found: _Measurement, options: Options) -> str:
+    """Returns their number and their side, as in "120 operations in the minority"."""
+    site, operations = options["site"], [r.operation for r in found.requests]
+    text = f"{len(operations)} {'requests' if all(o.asks_service for o in operations) else 'operations'}"
+    if site in ("majority", "minority"):
+        return f"{text} in the {site}"
+    if site:
+        return f"{text} at {site}"
+    return f"{text} {place_of_clients(run, operations)}" if options["during"] == "partition" else text
+
+
+def _failures(found: _Measurement) -> str:
     if not all(r.operation.asks_service for r in found.requests):
-        others = f"{percent(found.refused)} were refused, {percent(found.unanswered)} got no answer"
-        return f"{answered} of {total} operations were answered, {others}"
+        return f", {percent(found.refused)} were refused, {percent(found.unanswered)} got no answer"
     # To the user of a Service, an error and a timeout are the same harm.
-    text = f"{answered} of {total} requests were answered"
-    if failed := sum(r.outcome != "ok" for r in found.requests):
-        text += f", {failed} failed"
-    return text
+    failed = sum(r.outcome != "ok" for r in found.requests)
+    return f", {failed} failed" if failed else ""
 
 
 def _silence(found: _Measurement) -> str:

@@ -1,0 +1,153 @@
+"""Finds the sides of a partition on which a subject had clients, and those on which it had none.
+
+A client is on the side of its machine, and without `at` on neither. A client of an application that is on neither side
+counts for the side of each pod that it asked, if its data is judged, or if the side consists of pods, where `at` cannot
+put a client.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from cluster._base.cluster_names import cluster_of, in_world, split
+from cluster._experiments.checkers.application import Application, without_addons
+from cluster._experiments.checkers.clients.final_readers import some_names
+from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.fault_windows import STORE_PREFIX, fault_end, machine_of, partitions
+from cluster._experiments.checkers.gaps import Gap, gap
+from cluster._experiments.history.effects import Names
+from cluster._experiments.history.members import cluster_of_client
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import InjectedFault, Run
+from cluster._world.faults import POD
+
+
+@dataclass(frozen=True, slots=True)
+class Sides:
+    """The sides of one partition that had clients, and those that lacked them."""
+
+    served: tuple[Names, ...]
+    unserved: tuple[Names, ...]
+
+    @property
+    def gaps(self) -> tuple[Gap, ...]:
+        if not self.unserved:
+            return ()
+        served = f"only at {_listed(self.served)}" if self.served else "on neither side"
+        return (gap("side-without-clients", served=served, unserved=_listed(self.unserved)),)
+
+    @property
+    def sentence(self) -> str:
+        return str(self.gaps[0]) if self.unserved else f"the partition had clients at {_listed(self.served)}"
+
+
+def sides_of(run: Run, application: Application | None, *, judges_data: bool) -> Sides | None:
+    """Returns the sides of the partition that the clients covered best, or None if none concerns the subject. Without
+    an `application`, that is the control plane."""
+    cuts = [fault for fault in partitions(run) if fault.did("cut")]
+    if not cuts:
+        return None
+    operations = [o for o in run.operations if _asks_pods(run, o) == (application is not None)]
+    first = None
+    for cut in cuts:
+        end = fault_end(cut, run)
+        during = [o for o in operations if o.start < end and (o.failure.time if o.failure else o.end) > cut.since]
+        if application is None:
+            sides = _of_control_plane(run, cut, during)
+        else:
+            sides = _of_application(run, cut, during, without_addons(application), judges_data)
+        if sides is not None and not sides.unserved:
+            return sides
+        first = first or sides
+    return first
+
+
+def place_of_clients(run: Run, operations: Iterable[Operation]) -> str:
+    """Returns on which sides of the run's partitions the clients of these operations were, as in "on both sides"."""
+    cuts = {fault.groups: fault for fault in partitions(run)}
+    if len(cuts) != 1:
+        return "during the partitions"
+    (cut,) = cuts.values()
+    found = {_side_of_client(run, cut, o) for o in _one_of_each_site(operations)}
+    served = [side for side in cut.groups if side in found]
+    if not served:
+        return "on neither side"
+    if None in found:
+        return f"at {_listed(served)} and on neither side"
+    if len(served) < len(cut.groups):
+        return f"on the side of {_listed(served)}"
+    return "on both sides" if len(served) == 2 else "on all sides"
+
+
+def _of_control_plane(run: Run, cut: InjectedFault, operations: Sequence[Operation]) -> Sides | None:
+    clients = _one_of_each_site(operations)
+    clusters = {cluster_of_client(run, o.client) for o in clients}
+    servers: set[str] = set()
+    for host, machine in run.meta.machines.items():
+        if cluster_of(host) in clusters and split(host)[1].startswith((STORE_PREFIX, "apiserver-")):
+            servers.update((host, machine))
+    wanted = [side for side in cut.groups if not servers.isdisjoint(side)]
+    if len(wanted) < 2:
+        if servers.isdisjoint(cut.targets) or run.meta.federation:
+            return None
+        wanted = [side for side in cut.groups if side not in wanted]  # only a client there would notice the cut
+    sites = {_site(run, o) for o in clients}
+    served = [side for side in cut.groups if any(machine_of(run, name) in sites for name in side)]
+    return Sides(tuple(served), tuple(side for side in wanted if side not in served))
+
+
+def _of_application(
+    run: Run, cut: InjectedFault, operations: Sequence[Operation], application: Application, judges_data: bool
+) -> Sides | None:
+    end = fault_end(cut, run)
+    of_pod: dict[str, Names] = {}
+    for pod in application.members:
+        side = _side_with(cut, POD + pod.name) or _side_with(cut, pod.node)
+        if side and pod.since < end and pod.until > cut.since:
+            of_pod[pod.name] = side
+    if len(set(of_pod.values())) < 2:
+        return None
+    clients = _one_of_each_site(operations)
+    found = {_side_of_client(run, cut, o) for o in clients}
+    on_neither = {workload_of(o) for o in clients if _side_of_client(run, cut, o) is None}
+    for contact in run.contacts:
+        side = of_pod.get(contact.pod)
+        if side is None or not contact.workload or contact.since >= end:
+            continue
+        if not contact.address:  # the client runs in that pod
+            found.add(side)
+        elif contact.workload in on_neither and (judges_data or side[0].startswith(POD)):
+            found.add(side)
+    unserved = (side for side in cut.groups if side in of_pod.values() and side not in found)
+    return Sides(tuple(side for side in cut.groups if side in found), tuple(unserved))
+
+
+def _side_of_client(run: Run, cut: InjectedFault, operation: Operation) -> Names | None:
+    if operation.site:
+        site = _site(run, operation)
+        return next((side for side in cut.groups if site in (machine_of(run, name) for name in side)), None)
+    # What is isolated loses the connections from outside of the cluster too.
+    isolates = cut.targets == cut.groups[0]
+    return cut.groups[1] if isolates and _asks_pods(run, operation) else None
+
+
+def _side_with(cut: InjectedFault, name: str) -> Names | None:
+    """A pod that is a side by itself may be listed in another one too."""
+    return min((side for side in cut.groups if name in side), key=len, default=None)
+
+
+def _site(run: Run, operation: Operation) -> str:
+    return in_world(cluster_of_client(run, operation.client), operation.site) if operation.site else ""
+
+
+def _one_of_each_site(operations: Iterable[Operation]) -> list[Operation]:
+    return list({(workload_of(o), o.site): o for o in operations}.values())
+
+
+def _asks_pods(run: Run, operation: Operation) -> bool:
+    return operation.asks_service or operation.workload in run.meta.own_clients
+
+
+def _listed(sides: Iterable[Names]) -> str:
+    return " | ".join(some_names([name.removeprefix(POD).removeprefix("default/") for name in side]) for side in sides)
