@@ -49,8 +49,10 @@ def test_each_line_of_availability_has_its_side_and_its_bound():
         availability: {site: minority, during: partition, atMost: 0%}"""
     _, verdict = play(load(STORE % ("at: masters", checks)), 0)
     majority, minority = (result.finding.summary for result in verdict.results)
-    assert " in the majority " in majority and majority.endswith("at least 10.0% must be answered")
-    assert minority.startswith("0.0% of ") and " in the minority " in minority
+    assert " in the majority " in majority
+    assert majority.endswith("at least 10.0% must be answered")
+    assert minority.startswith("0.0% of ")
+    assert " in the minority " in minority
     assert minority.endswith("at most 0.0% may be answered")
 
 
