@@ -18,6 +18,8 @@ from cluster._world.protocol_rules import PROTOCOL_RULES
 
 OUT_OF_REACH = "is out of reach: "
 """Marks the effect of a count. Only `out_of_reach_effect` writes it, and only `why_out_of_reach` reads it."""
+EVERY_MACHINE = "*"
+"""As the `src` of a rule, it includes the machines that join later."""
 KEPT_DOWN = "KeptDown"
 """The reason for which a container waits while a fault keeps it from starting."""
 
@@ -43,7 +45,8 @@ class ContainerRule(Rule):
 
     def concerns(self, pod: str, container: str, machine: str = "") -> bool:
         """Returns whether the rule is for this container. `pod` is "namespace/name"."""
-        return (POD + pod in self.src or machine in self.src) and self.matches_kind(container)
+        is_named = POD + pod in self.src or machine in self.src or EVERY_MACHINE in self.src
+        return is_named and self.matches_kind(container)
 
 
 @dataclass(frozen=True)

@@ -21,6 +21,8 @@ class Control:
     condition: str
     tests: str
     apply: Callable[[Scenario], Scenario] = field(compare=False)
+    decides: bool = True
+    """Otherwise the experiment may rightly be about something else, and keeps its verdict if the check holds."""
 
 
 def switching_off(mechanism: str, condition: str, tests: str) -> Control:

@@ -18,6 +18,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.spool import Spool
 from cluster._experiments.execution import cluster_hosts, cluster_setup, container_logs, final_state, known_secrets
 from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
+from cluster._experiments.execution.disabling import disable_mechanisms
 from cluster._experiments.execution.evidence import confirm_faults, data_path_outages, unexpected_ends
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import ProgressCallback, RunLog, ignore_progress
@@ -89,7 +90,7 @@ class Runner:
             await self._boot()
             await self._wait_steady()
             if self.scenario.disabled:
-                await self.world.disable(self.scenario.disabled)
+                await disable_mechanisms(self.context)
             await self.workloads.start()
             self.log.start_phase("timeline")
             await self.workloads.unless_aborted(self._timeline.run())

@@ -25,5 +25,6 @@ MECHANISMS: dict[str, str] = {
     "policy-updates": "The proxy of the first worker ignores changes of NetworkPolicies.",
     "graceful-deletion": "Apiservers remove a deleted object at once, despite its grace period and finalizers.",
     # applications
+    "volume-syncs": "The tracked volumes of pods ignore syncs.",
 }
 """Maps each name to what happens without that mechanism."""
