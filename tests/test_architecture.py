@@ -279,6 +279,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *REACH,
     ),
     "cluster._experiments.controls": (
+        "cluster._experiments.report.controls",
         "cluster._base.units",
         "cluster._containers.simulated",
         "cluster._experiments.checkers",

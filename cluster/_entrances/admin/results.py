@@ -12,6 +12,7 @@ from cluster._base.name_ranges import summary
 if TYPE_CHECKING:
     from cluster._entrances.admin.why import Answer
     from cluster._experiments.checkers.checker import CheckResult, Risk
+    from cluster._experiments.checkers.controlled import ControlResult
     from cluster._experiments.history.run import Run
     from cluster._world.interface import HostStatus
 
@@ -79,6 +80,8 @@ class Result:
     """What the run seems to test and did not, such as "no pod was touched"."""
     risk: Risk | None = None
     """What the faults could have harmed, as counts. It is None unless the verdict holds and a fault struck."""
+    controls: tuple[ControlResult, ...] = field(default=(), repr=False)
+    """With `control=True`, what the control runs have shown about each check."""
 
     def __bool__(self) -> bool:
         return self.outcome == "holds"

@@ -10,7 +10,7 @@ import tempfile
 import textwrap
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -29,13 +29,14 @@ from cluster._entrances.admin.runtime_choice import default_runtime
 from cluster._entrances.admin.session import hides_faults, load_spec
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.controls.control import Control
 from cluster._experiments.execution import known_secrets, run_directory
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.context import RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.run_log import ProgressCallback, ignore_progress
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Meta, Run
-from cluster._experiments.scenario import files
+from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.components import (
     component_options,
@@ -58,6 +59,14 @@ LARGE = 1 << 50
 
 Drive = Callable[[Runner], Awaitable[None]]
 """Carries out a run. The command's own one turns a signal into an incomplete run."""
+
+
+@dataclass(frozen=True, slots=True)
+class ControlRuns:
+    """How an entrance carries out a control run in a new cluster, and how it says that one begins."""
+
+    execute: Callable[[Scenario, int, RunEnvironment, Path | None], Run]
+    announce: Callable[[Control, int], None] = lambda control, seed: None
 
 
 def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
@@ -113,16 +122,58 @@ def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
     )
 
 
-def judge(run: Run, scenario: Scenario, place: Path | None, *, report: bool = True) -> Verdict:
-    """Checks the run, and records it in `place` if there is one."""
+def judge(
+    run: Run, scenario: Scenario, place: Path | None, *, report: bool = True, controls: ControlRuns | None = None
+) -> Verdict:
+    """Checks the run, and records it in `place` if there is one.
+
+    With `controls`, the control runs follow a green run, whose record says unknown until they have all been judged."""
     verdict = evaluate(run, scenario.checks, time.monotonic)
+    try:
+        if controls is not None and verdict.outcome == "holds":
+            from cluster._experiments.controls import judging  # most runs do without this import
+
+            green, verdict = verdict, judging.unfinished(verdict)
+            _record(run, verdict, place, report=False)  # in case this process is killed
+            play = partial(_play_control, controls, scenario, run.meta, place, report)
+            verdict = judging.with_controls(green, judging.ControlJudge(scenario, run, green, play).results())
+    finally:
+        _record(run, verdict, place, report=report)
+        if place is not None and run.meta.has_secrets:
+            warn_of_secrets(place)
+    return verdict
+
+
+def _record(run: Run, verdict: Verdict, place: Path | None, *, report: bool) -> None:
     if place is not None:
         run_directory.write(run, verdict, place)
         if report:
             run_directory.write_reports(run, verdict, place)
-        if run.meta.has_secrets:
-            warn_of_secrets(place)
-    return verdict
+
+
+def _play_control(
+    how: ControlRuns, scenario: Scenario, meta: Meta, top: Path | None, report: bool, control: Control, seed: int
+) -> tuple[Run, Verdict]:
+    """Makes a control run, and records it below `top` with a scenario file that runs by itself."""
+    how.announce(control, seed)
+    title = f"{scenario.title}, {control.condition}"
+    changed = replace(control.apply(scenario), title=title, controls=(), states_folder=bool(scenario.folder))
+    changed = replace(changed, text=writer.dump(changed))
+    check_supported(changed, meta.world)
+    if meta.world == "proc":
+        check_requirements(changed)
+    place = None if top is None else top / control.folder(seed)
+    environment = RunEnvironment(meta.world, started_at=now(), schedule=meta.schedule)
+    if place is not None:
+        file = str((place / run_directory.SCENARIO).absolute())
+        environment = replace(environment, replay=replaying(file, meta.world, seed, schedule=meta.schedule))
+        begin_record(place, changed, file, environment, seed)
+    run = how.execute(changed, seed, environment, place)
+    verdict = evaluate(run, changed.checks, time.monotonic)
+    _record(run, verdict, place, report=report)
+    if run.meta.interrupted:
+        raise KeyboardInterrupt
+    return run, verdict
 
 
 def warn_if_secret(scenario: Scenario, folder: Path) -> None:
@@ -305,14 +356,14 @@ def run(
     store: str = "",
     replace: Mapping[str, str] | None = None,
     pod_network: str = "",
+    control: bool = False,
 ) -> Result:
     """Runs a scenario in a new cluster, simulated (`world="sim"`) or of processes ("proc"), as `capstan run` does.
 
     `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report.
     `store="etcd"` and `replace={"scheduler": "upstream"}` run it on Kubernetes' own programs.
-    `pod_network` is "loopback" or "private", in place of the scenario's."""
-    from cluster._entrances.admin.loops import ThreadLoop
-
+    `pod_network` is "loopback" or "private", in place of the scenario's.
+    With `control=True` a green run is followed by its control runs, on which the checks must fail."""
     if not isinstance(store, str | None):
         raise UsageError(f"store={store!r} is not possible", place="run", remedy='a name, such as store="etcd"')
     if not isinstance(replace, Mapping | None):
@@ -326,15 +377,21 @@ def run(
     check_supported(loaded, chosen)
     more = [*component_options(store, replace or {}), *pod_network_options(pod_network)]
     seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True, more=more)
+    done = _in_new_cluster(loaded, seed, environment, place)
+    return _result(done, loaded, place, ControlRuns(_in_new_cluster) if control else None)
+
+
+def _in_new_cluster(scenario: Scenario, seed: int, environment: RunEnvironment, place: Path | None) -> Run:
+    from cluster._entrances.admin.loops import ThreadLoop
 
     async def work() -> Run:
-        if chosen == "sim":  # in a thread without a loop
-            return await asyncio.to_thread(simulate, loaded, seed, environment=environment)
+        if environment.name == "sim":  # in a thread without a loop
+            return await asyncio.to_thread(simulate, scenario, seed, environment=environment)
         with tempfile.TemporaryDirectory(prefix="capstan-") as elsewhere:
-            return await on_own_processes(place or Path(elsewhere), loaded, seed, environment, ignore_progress)
+            return await on_own_processes(place or Path(elsewhere), scenario, seed, environment, ignore_progress)
 
     with contextlib.closing(ThreadLoop()) as loop:
-        return _result(loop.run(work()), loaded, place)
+        return loop.run(work())
 
 
 async def in_cluster(
@@ -398,7 +455,7 @@ def _prepare(
     return seed, environment
 
 
-def _result(run: Run, scenario: Scenario, place: Path | None) -> Result:
-    verdict = judge(run, scenario, place)
+def _result(run: Run, scenario: Scenario, place: Path | None, controls: ControlRuns | None = None) -> Result:
+    verdict = judge(run, scenario, place, controls=controls)
     limits = verdict.subject, verdict.untested, verdict.risk
-    return Result(verdict.outcome, verdict.reason, place, verdict.results, run, *limits)
+    return Result(verdict.outcome, verdict.reason, place, verdict.results, run, *limits, controls=verdict.controls)

@@ -28,6 +28,7 @@ from cluster._experiments.history import formats
 from cluster._experiments.history.datatypes import KINDS_OF, datatypes_in
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Meta, Run
+from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.verdict import (
     at_risk,
     headline,
@@ -257,6 +258,8 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
         )
 
         verdict = _evaluate(run, requests or _checks_of(run, path))
+        if not requests:
+            verdict = _with_recorded_controls(verdict, path)
         return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
     if path.name in PARTS and (path.parent / "run.json").exists():
         whole = command_line("check", path.parent)
@@ -267,6 +270,13 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
         return _convert(loaded.history, chosen["to"], chosen["target"])
     checks = requests or default_checks(loaded.history, chosen["model"] or "")
     return _print_verdict(_evaluate(run_of(loaded.history, path), checks), chosen["output"], loaded.truncation)
+
+
+def _with_recorded_controls(verdict: Verdict, folder: Path) -> Verdict:
+    from cluster._experiments.controls.judging import with_controls_of  # a single history does without these imports
+    from cluster._experiments.execution.run_directory import recorded_verdict
+
+    return with_controls_of(recorded_verdict(folder), verdict)
 
 
 def _datatype(requests: Sequence[CheckRequest], model: str | None) -> str:
@@ -302,7 +312,7 @@ def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequen
         print(f"runtime {runtime_text(verdict)}")
     for sentence in verdict.caveats:
         print(printable(f"not real: {sentence}"))
-    for line in explanation:
+    for line in (*explanation, *map(printable, control_lines(verdict.controls))):
         print(line)
     if verdict.risk:
         print(f"at risk: {at_risk(verdict.risk)}")

@@ -11,6 +11,7 @@ import os
 import signal
 import sys
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -34,11 +35,13 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.controls.control import Control
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.cluster_setup import check_pod_network_fits, check_supported
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Run
+from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import to_data
@@ -102,6 +105,7 @@ _WHY_DIFFERENT = {
 )
 @click.option("--seeds", "seeds", default="", help="Run this many seeds, or those from A to B-1: A:B.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
+@click.option("--control", is_flag=True, help="After a green run, test that each check fails without its mechanism.")
 @click.option("--shrink", is_flag=True, help="Reduce a scenario that fails to the smallest one that does.")
 @renamed(
     "--keep-failures",
@@ -127,6 +131,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
         if not dask.startswith("dask:"):
             raise UsageError(f"{dask!r} is no Dask scheduler", place="--dask", remedy="dask://HOST:PORT")
         flags["on"] = dask
+    control = _takes_controls(flags)
     scenario, flags["more"] = load(file, flags)
     if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
         return _campaign(scenario, file, world, output, flags)
@@ -152,20 +157,44 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
         check_requirements(scenario, cluster_folder(flags["on"]) if flags["on"] else None)
     printer = RunPrinter(quiet=output == "json")
     place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)
-    replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=more)
+    replay = replaying(
+        file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=(*more, *["--control"] * control)
+    )
     venue = RunEnvironment(chosen, replay=replay, started_at=runs.now(), schedule=flags["schedule"])
     runs.begin_record(place, scenario, str(files.find(file).absolute()), venue, seed)
     printer.begin(scenario, venue, seed)
-    if chosen == "sim":
-        run = simulate(scenario, seed, environment=venue, on_progress=printer.line)
-    else:
-        run = asyncio.run(_proc(scenario, seed, venue, place, flags["on"], printer))
-    verdict = runs.judge(run, scenario, place, report=flags["report"])
+    run = _execute(printer, flags["on"], scenario, seed, venue, place)
+    controls = runs.ControlRuns(partial(_execute, RunPrinter(quiet=True), ""), printer.begin_control)
+    verdict = runs.judge(run, scenario, place, report=flags["report"], controls=controls if control else None)
     printer.end(run, verdict, place, report=flags["report"])
+    if control:
+        printer.end_controls(verdict)
     if output == "json":
         data = {"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}
         print(out.to_json(data | ({"explanation": lines} if (lines := explanation_lines(run, verdict)) else {})))
     return INTERRUPTED if run.meta.interrupted else verdict.status
+
+
+def _takes_controls(flags: dict[str, Any]) -> bool:
+    """Takes --control out of the flags. Raises UsageError if it does not go with the others."""
+    if not flags.pop("control"):
+        return False
+    if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
+        remedy = "run one seed with --control first, and then the campaign without it"
+        raise UsageError("is for one run, and this is a campaign", place="--control", remedy=remedy)
+    if flags["on"]:
+        text = "a control breaks its cluster for good, so it never runs in yours"
+        raise UsageError(text, place="--control", remedy="leave out --cluster, and name your manifests with -f")
+    return True
+
+
+def _execute(
+    printer: RunPrinter, on: str, scenario: Scenario, seed: int, environment: RunEnvironment, place: Path | None
+) -> Run:
+    if environment.name == "sim":
+        return simulate(scenario, seed, environment=environment, on_progress=printer.line)
+    assert place is not None
+    return asyncio.run(_proc(scenario, seed, environment, place, on, printer))
 
 
 def _campaign(scenario: Scenario, file: str, world: str, output: str, flags: dict[str, Any]) -> int:
@@ -238,6 +267,20 @@ class RunPrinter:
         self._say(f"report: {place / run_directory.REPORT if report else place}")
         for line in bundle_lines(place):
             self._say(line)
+
+    def begin_control(self, control: Control, seed: int) -> None:
+        self._say(printable(f"control run: {control.condition} (seed {seed})"))
+
+    def end_controls(self, verdict: Verdict) -> None:
+        if not verdict.controls:
+            why = "no check needs one" if verdict.outcome == "holds" else "they follow only a run that holds"
+            self._say(f"controls: none was run, because {why}")
+            return
+        self._say("controls:")
+        for line in control_lines(verdict.controls, reasons=False):
+            self._say(f"  {printable(line)}")
+        if any(result.outcome == "uncontrolled" for result in verdict.controls):
+            self._say("  You can name a broken variant as a control (docs/reference/controls.md).")
 
     def _say(self, text: str) -> None:
         if not self.quiet:

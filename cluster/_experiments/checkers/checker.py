@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
+from cluster._experiments.checkers.controlled import ControlResult
 from cluster._experiments.checkers.gaps import Gap
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
@@ -15,7 +16,9 @@ from cluster._world.power import VolumeLoss
 CheckOutcome = Literal["ok", "violated", "unknown"]
 About = Literal["store", "cluster", "application"]
 """The kind of subject that a check judges: Capstan's store, the rest of the cluster, or an application in its pods."""
-Ground = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", "risk", ""]
+Ground = Literal[
+    "start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", "risk", "control", ""
+]
 """What a check rests on besides the run's data. `grounds.py` explains each."""
 Stake = Literal["writes", "operations"]
 """What a fault must have put at risk for a check of data: acknowledged writes that are to be kept, or the order of
@@ -223,6 +226,8 @@ class Verdict:
     """What was at risk, if it holds and a fault has struck what its clients asked."""
     gaps: tuple[Gap, ...] = field(default=(), compare=False)
     """What `untested` says in words, as values with keys. The most important one is first."""
+    controls: tuple[ControlResult, ...] = ()
+    """What the control runs have shown, if there were any. If a check has held on all, "control" is `missing`."""
 
     @property
     def could_not_start(self) -> bool:

@@ -4,4 +4,5 @@ control     what a control is
 of_*        the tables that choose the controls of a check
 claims      the checks and awaits of a run that need a control, and what they say in another run
 choice      the controls of one claim
+judging     what the control runs show about each claim, and the verdict that follows
 """

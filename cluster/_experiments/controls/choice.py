@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from cluster._experiments.controls import of_applications, of_components, of_controllers, of_store
 from cluster._experiments.controls.claims import Claim
 from cluster._experiments.controls.control import Control
 from cluster._experiments.history.run import Run
-from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.model import Scenario, Variant
+from cluster._experiments.scenario.variants import applied
 
 TABLES = (of_store, of_controllers, of_components, of_applications)
 
@@ -14,3 +17,17 @@ TABLES = (of_store, of_controllers, of_components, of_applications)
 def controls_of(claim: Claim, scenario: Scenario, run: Run) -> list[Control]:
     found = (control for table in TABLES for control in table.controls(scenario, claim.check, claim.finding, run))
     return list({control.key: control for control in found}.values())
+
+
+def control_of_variant(variant: Variant) -> Control:
+    name = variant.name
+    return Control(f"variant-{name}", f"with the variant {name}", f"what {name} breaks", partial(applied, variant))
+
+
+def why_none(claim: Claim) -> str:
+    """Returns the end of the sentence "It had no control, because"."""
+    name = claim.check.check
+    if claim.finding.about == "application":
+        return "Capstan cannot switch off a part of your program; name a broken variant under `controls`"
+    stated = (table.NO_CONTROL[name] for table in TABLES if name in table.NO_CONTROL)
+    return next(stated, "none fits this experiment's cluster and faults")

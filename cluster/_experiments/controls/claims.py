@@ -9,6 +9,7 @@ from cluster._experiments.checkers.registry import check_named
 from cluster._experiments.controls.control import AWAIT
 from cluster._experiments.execution.conditions import as_asked
 from cluster._experiments.history.run import Run
+from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Step
 from cluster._experiments.scenario.semantics import walk_steps
 
@@ -40,9 +41,20 @@ def claims(scenario: Scenario, run: Run, verdict: Verdict) -> list[Claim]:
     names = _numbered([f"{AWAIT} {step.args['condition'].text}" for step in awaits])
     for name, step in zip(names, awaits, strict=True):
         finding = _finding_of_await(step, run)
-        if finding.outcome == "ok":
+        if finding.outcome == "ok" and not _precedes_all_faults(step, scenario):
             found.append(Claim(name, CheckSpec(step.place, AWAIT, {"step": step}), finding))
     return found
+
+
+def _precedes_all_faults(step: Step, scenario: Scenario) -> bool:
+    """Times do not tell, because a simulated fault begins at the very instant at which the await before it ends."""
+    for each in walk_steps(scenario.timeline):
+        if each is step:
+            return True
+        beside = walk_steps(each.steps) if each.action == "parallel" or each.every else ()
+        if any(ACTIONS[other.action].is_fault for other in (each, *beside)):
+            break
+    return False
 
 
 def _numbered(names: list[str]) -> list[str]:

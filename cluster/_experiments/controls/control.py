@@ -24,6 +24,10 @@ class Control:
     decides: bool = True
     """Otherwise the experiment may rightly be about something else, and keeps its verdict if the check holds."""
 
+    def folder(self, seed: int) -> str:
+        """Returns where its run is recorded, relative to the experiment's folder."""
+        return f"controls/{self.key}-{seed}"
+
 
 def switching_off(mechanism: str, condition: str, tests: str) -> Control:
     """Returns the control that disables one of `scenario.mechanisms.MECHANISMS`."""

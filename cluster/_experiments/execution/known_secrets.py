@@ -33,6 +33,7 @@ def of_scenario(scenario: Scenario) -> Secrets:
     return Secrets(
         [{"kind": "Secret", "stringData": {"token": token}} for token in tokens],
         shape.objects,
+        [variant.objects for variant in scenario.controls],
         [member.objects for member in (shape.members or {}).values()],
         [asdict(chart) for chart in shape.charts],
         [step.args for step in steps],

@@ -8,6 +8,7 @@
     verdict.json         results of the checks
     log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
     log/clients/         CLIENT.log, the standard error of each own client, in the same form
+    controls/NAME-SEED/  the folder of each control run
     members/NAME/        events.msgpack and log/pods/ of each member of a federation
     junit.xml, chaostoolkit.json, report.html
 
@@ -370,6 +371,10 @@ def _events(path: Path) -> tuple[Sequence[ObjectEvent], tuple[StoreWatchEvent, .
                 watches.append(StoreWatchEvent(*row[1:]))
 
     return EVENT_SPOOLING.collect(objects()), tuple(watches)
+
+
+def recorded_verdict(directory: Path) -> Verdict | None:
+    return _verdict(directory / VERDICT, Secrets())
 
 
 def _verdict(path: Path, secrets: Secrets) -> Verdict | None:

@@ -11,6 +11,7 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
+from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.verdict import at_risk, could_not_start, limits, outcome_word
 
@@ -106,7 +107,7 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
         moments.insert(0, verdict.reason)
     elif not run.meta.complete:
         moments.insert(0, f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
-    explanation = explanation_lines(run, verdict)
+    explanation = [*explanation_lines(run, verdict), *control_lines(verdict.controls)]
     headline = verdict.reason + limits(verdict)
     by_checks = any(not judged.as_expected for judged in verdict.results)
     if moments or (verdict.outcome != "holds" and not by_checks):

@@ -37,6 +37,7 @@ from cluster._experiments.report import (
 from cluster._experiments.report import fault_bands as faults
 from cluster._experiments.report import federation as federation_parts
 from cluster._experiments.report.chains import chains_of
+from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.counterexample import Limits
 from cluster._experiments.report.excerpt import excerpt_of, without_routine
 from cluster._experiments.report.explanation import Section, explain, violation_times
@@ -174,6 +175,8 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
         "subject": verdict.subject,
         "untested": verdict.untested,
         "at_risk": at_risk(verdict.risk),
+        "controls": control_lines(verdict.controls),
+        "control_folders": sorted({each.folder for result in verdict.controls for each in result.runs}),
         "caveats": verdict.caveats,
         "teaches": scenario_description(run),
         "facts": [fact for fact in facts if fact not in own_facts],

@@ -13,6 +13,7 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Risk, Verdict
+from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.power import VolumeLoss
 
@@ -34,6 +35,7 @@ _VERDICT = (
     "caveats",
     "untested",
     "losses",
+    "controls",
     "risk",
     *_SUBJECT,
 )
@@ -51,6 +53,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     optional: dict[str, Any]
     optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
+    optional["controls"] = [plain(asdict(result)) for result in verdict.controls]
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
     optional["risk"] = verdict.risk and asdict(verdict.risk)
     return {
@@ -223,6 +226,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
     if not subject and outcome == "unknown" and reason.startswith(f"{COULD_NOT_START}: "):
         subject["missing"] = "start"  # earlier releases said it only in words
     more = {"untested": untested, "losses": _read_losses(fields.get("losses") or (), place), **subject}
+    more["controls"] = _read_controls(fields.get("controls") or (), f"{place}: controls")
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
     return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
 
@@ -234,6 +238,20 @@ def _read_risk(data: Any, place: str) -> Risk:
         if type(count) is not int and (count is not None or name == "operations"):
             raise UsageError(f"{name} {count!r} is not a whole number", place=place)
     return Risk(**counts)
+
+
+def _read_controls(rows: Any, place: str) -> tuple[ControlResult, ...]:
+    results = []
+    try:
+        for row in rows:
+            runs = tuple(
+                ControlRun(**{**run, "said": _word(run, "said", CHECK_OUTCOMES, place)}) for run in row["runs"]
+            )
+            _word(row, "outcome", get_args(ControlOutcome), place)
+            results.append(ControlResult(str(row["check"]), row["outcome"], runs, str(row["reason"])))
+    except (AttributeError, KeyError, TypeError):
+        raise UsageError("this is not a list of checks with their control runs", place=place) from None
+    return tuple(results)
 
 
 def _read_losses(rows: Any, place: str) -> tuple[tuple[str, VolumeLoss], ...]:

@@ -19,6 +19,7 @@ FieldType = Literal[
     "target",
     "targets",
     "groups",
+    "variants",
     "duration",
     "share",
     "number",

@@ -32,13 +32,17 @@ def _of_steps(steps: Iterable[Step]) -> Iterator[str]:
 
 
 def _of_containers(data: Any) -> Iterator[str]:
+    return (each["image"] for each in containers_in(data) if isinstance(each.get("image"), str))
+
+
+def containers_in(data: Any) -> Iterator[dict[str, Any]]:
+    """Yields the containers in manifests, however deep their templates lie."""
     if isinstance(data, list | tuple):
         for each in data:
-            yield from _of_containers(each)
+            yield from containers_in(each)
     elif isinstance(data, Mapping):
         for name, value in data.items():
             if name in _CONTAINERS and isinstance(value, list | tuple):
-                images = (each.get("image") for each in value if isinstance(each, Mapping))
-                yield from (image for image in images if isinstance(image, str))
+                yield from (each for each in value if isinstance(each, dict))
             else:
-                yield from _of_containers(value)
+                yield from containers_in(value)

@@ -262,6 +262,21 @@ class CheckSpec:
 
 
 @dataclass(frozen=True, slots=True)
+class Variant:
+    """A broken variant of the experiment, which the user names as a control. `sections.VARIANT` explains the fields."""
+
+    name: str
+    checks: tuple[str, ...] = ()
+    objects: tuple[Mapping[str, Any], ...] = ()
+    image: str = ""
+    env: Mapping[str, str] = field(default_factory=dict)
+    container: str = ""
+    client: OwnClient | None = None
+    workload: str = ""
+    disabled: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class Nemesis:
     """The section that lets each seed draw its own faults. `cluster._experiments.hunt` turns it into a timeline."""
 
@@ -308,3 +323,4 @@ class Scenario:
     """The labels of pods that belong to the application although they only connect to it, as replicas may."""
     disabled: tuple[str, ...] = ()
     """The mechanisms that are switched off when the timeline begins. They are no faults, so they excuse nothing."""
+    controls: tuple[Variant, ...] = ()

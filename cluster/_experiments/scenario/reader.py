@@ -14,7 +14,16 @@ from typing import Any
 from cluster._base import units
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for, version_in
-from cluster._experiments.scenario import crash_states, federation, fields, limits, semantics, timeline, yaml_source
+from cluster._experiments.scenario import (
+    crash_states,
+    federation,
+    fields,
+    limits,
+    semantics,
+    timeline,
+    variants,
+    yaml_source,
+)
 from cluster._experiments.scenario import nemesis as nemesis_section
 from cluster._experiments.scenario.actions import FieldSpec
 from cluster._experiments.scenario.federation_checks import selector_problems
@@ -90,6 +99,10 @@ def _read(
     if (shape := scenario.shape).only != "store":
         more = [name for name in addons if name not in shape.addons and (name != "dns" or shape.dns is not False)]
         scenario = replace(scenario, shape=replace(shape, addons=(*shape.addons, *more)))
+    if "disabled" in given:
+        scenario = replace(scenario, disabled=variants.read_disabled(given["disabled"], reading))
+    if "controls" in given:
+        scenario = replace(scenario, controls=variants.read(given["controls"], scenario, reading))
     semantics.validate_scenario(scenario, part, reading)
     reading.problems.raise_if_any()
     return replace(scenario, text=text)

@@ -40,6 +40,8 @@ TOP: Mapping[str, FieldSpec] = {
     "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
     "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
+    "controls": FieldSpec("variants", "broken variants on which checks must fail, for `run --control`", ()),
+    "disabled": FieldSpec("words", "mechanisms that are switched off after the steady state, as in a control run", ()),
     "application": FieldSpec("text", "labels of pods that belong to the judged application if they connect to it", ""),
     "standIns": FieldSpec("words", "images for which a placeholder or a guess of the simulator is good enough", ()),
     "realImages": FieldSpec("flag", "refuse to run unless the other images that it names are loaded or pulled", False),
@@ -197,6 +199,18 @@ CHECK: Mapping[str, FieldSpec] = {
     "because": FieldSpec("text", "reason for the expected result, shown in the report", ""),
 }
 """What a check may have beside its options."""
+
+VARIANT: Mapping[str, FieldSpec] = {
+    "name": FieldSpec("word", "name of the variant", required=True),
+    "checks": FieldSpec("words", "checks that must fail on it, or `await` for the awaits; default: at least one", ()),
+    "objects": FieldSpec("objects", "replace the cluster's objects of the same kind and name, or are added", ()),
+    "image": FieldSpec("word", "another image for the containers of the cluster's objects", ""),
+    "env": FieldSpec("variables", "environment variables to set in these containers", {}),
+    "container": FieldSpec("word", "name of the containers that get `image` and `env`; default: all", ""),
+    "client": FieldSpec("client", "another client for the workloads that have one"),
+    "workload": FieldSpec("text", "name of the workload that gets `client`; default: all", ""),
+    "disabled": FieldSpec("words", "mechanisms of Capstan to switch off", ()),
+}
 
 STORE_OPTIONS = (
     "heartbeat",

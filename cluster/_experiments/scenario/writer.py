@@ -36,6 +36,7 @@ from cluster._experiments.scenario.sections import (
     STEADY,
     STEP,
     TOP,
+    VARIANT,
     WORKLOAD,
     WORKLOADS,
 )
@@ -88,6 +89,7 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     if scenario.settle != TOP["settle"].default:
         result["settle"] = format_duration(scenario.settle)
     result["checks"] = [_check(c) for c in scenario.checks]
+    result |= _fields(TOP, {"controls": scenario.controls, "disabled": scenario.disabled})
     if scenario.application:
         result["application"] = scenario.application
     if scenario.stand_ins:
@@ -201,6 +203,7 @@ _WRITERS: Mapping[str, Callable[[Any], Any]] = {
     "number": _number,
     "cores": _number,
     "client": lambda client: _fields(CLIENT, {name: getattr(client, name) for name in CLIENT}),
+    "variants": lambda variants: [_fields(VARIANT, {name: getattr(v, name) for name in VARIANT}) for v in variants],
     "charts": lambda charts: [_fields(CHART, asdict(each)) for each in charts],
     "members": lambda members: {name: member_fields(shape) for name, shape in members.items()},
     "condition": lambda condition: condition.text,

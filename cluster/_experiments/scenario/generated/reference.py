@@ -30,6 +30,7 @@ from cluster._experiments.scenario.sections import (
     STEADY,
     STEP,
     TOP,
+    VARIANT,
     WORKLOAD,
     WORKLOADS,
 )
@@ -290,6 +291,7 @@ TABLES: Mapping[str, Callable[[], str]] = {
     "member": lambda: _fields(MEMBER),
     "workload": lambda: _fields(WORKLOAD),
     "workloads": workloads,
+    "variant": lambda: _fields(VARIANT),
     "chart": lambda: _fields(CHART),
     "client": lambda: _fields(CLIENT),
     "nemesis": lambda: _fields(NEMESIS),

@@ -1,0 +1,33 @@
+"""What the control runs of an experiment have shown about each of its checks."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+ControlOutcome = Literal["tested", "untested", "undecided", "uncontrolled"]
+
+
+@dataclass(frozen=True, slots=True)
+class ControlRun:
+    """What one check has said in the run of one control. `folder` is relative to the experiment's folder."""
+
+    control: str
+    condition: str
+    tests: str
+    said: Literal["ok", "violated", "unknown"]
+    summary: str
+    seed: int
+    folder: str
+
+
+@dataclass(frozen=True, slots=True)
+class ControlResult:
+    """A check or an await is "tested" if it has failed on one of its controls, and "untested" if it has held on all.
+
+    `reason` says why it is "uncontrolled"."""
+
+    check: str
+    outcome: ControlOutcome
+    runs: tuple[ControlRun, ...] = ()
+    reason: str = ""

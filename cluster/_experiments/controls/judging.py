@@ -1,0 +1,124 @@
+"""Judges each claim of a green run by its controls, and decides which runs that takes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.checker import COULD_NOT_START, Finding, Verdict
+from cluster._experiments.checkers.controlled import ControlResult, ControlRun
+from cluster._experiments.controls.choice import control_of_variant, controls_of, why_none
+from cluster._experiments.controls.claims import Claim, claims
+from cluster._experiments.controls.control import Control
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.controls import predicate
+from cluster._experiments.scenario.model import Scenario
+
+SIMULATED_SEEDS = 3
+"""A control that fails in 9 of 10 seeds thus holds by chance in one experiment of a thousand."""
+_UNCHANGED = Control("unchanged", "with nothing switched off", "", lambda scenario: scenario)
+
+Play = Callable[[Control, int], tuple[Run, Verdict]]
+"""Makes the run of a control with a seed. It raises UsageError if that run is refused."""
+
+
+def unfinished(verdict: Verdict) -> Verdict:
+    """Returns what a green verdict is until its controls have been judged."""
+    return _unknown(verdict, "the checks have held, but the control runs did not finish")
+
+
+def with_controls(verdict: Verdict, results: Sequence[ControlResult]) -> Verdict:
+    verdict = replace(verdict, controls=tuple(results))
+    untested = [result for result in results if result.outcome == "untested"]
+    if not untested:
+        return verdict
+    more = f"; and {len(untested) - 1} more" if untested[1:] else ""
+    return _unknown(verdict, f"{untested[0].check}: it {predicate(untested[0])}{more}")
+
+
+def with_controls_of(recorded: Verdict | None, verdict: Verdict) -> Verdict:
+    """Returns a new verdict on a recorded run, with what the controls of that run have shown."""
+    if recorded is None or verdict.outcome != "holds":
+        return verdict
+    if recorded.missing == "control" and not recorded.controls:
+        return unfinished(verdict)
+    return with_controls(verdict, recorded.controls)
+
+
+def _unknown(verdict: Verdict, reason: str) -> Verdict:
+    return replace(verdict, outcome="unknown", reason=reason, missing="control", risk=None)
+
+
+class ControlJudge:
+    """Plays each control at most once with each seed, however many claims have it."""
+
+    def __init__(self, scenario: Scenario, run: Run, verdict: Verdict, play: Play) -> None:
+        self._scenario = scenario
+        self._run = run
+        self._play = play
+        self._claims = claims(scenario, run, verdict)
+        self._found: dict[tuple[str, int], dict[str, Finding]] = {}
+
+    def results(self) -> list[ControlResult]:
+        return [self._result(claim) for claim in self._claims]
+
+    def _result(self, claim: Claim) -> ControlResult:
+        variants = self._scenario.controls
+        named = [control_of_variant(each) for each in variants if claim.check.check in each.checks]
+        general = [control_of_variant(each) for each in variants if not each.checks]
+        own = named + [control for control in general if self._is_meant_for(control, claim)]
+        controls = own or controls_of(claim, self._scenario, self._run)
+        runs = tuple(self._try(control, claim) for control in controls or general)
+        said = {run.said for run in runs}
+        if not controls:
+            return ControlResult(claim.name, "uncontrolled", runs, why_none(claim))
+        if "violated" in said:
+            return ControlResult(claim.name, "tested", runs)
+        return ControlResult(claim.name, "untested" if said == {"ok"} else "undecided", runs)
+
+    def _is_meant_for(self, variant: Control, claim: Claim) -> bool:
+        """A variant that names no checks is meant for those that it turns red, or for all if there are none."""
+        failed = [each.name for each in self._claims if self._try(variant, each).said == "violated"]
+        return claim.name in failed or not failed
+
+    def _try(self, control: Control, claim: Claim) -> ControlRun:
+        seed, finding = self._deciding_run(control, claim)
+        words = control.key, control.condition, control.tests
+        return ControlRun(*words, finding.outcome, finding.summary, seed, control.folder(seed))
+
+    def _deciding_run(self, control: Control, claim: Claim) -> tuple[int, Finding]:
+        """Returns the seed with which the claim has failed, or else the experiment's own, and the finding there."""
+        first = self._run.meta.seed
+        finding = self._finding(control, first, claim)
+        if finding.outcome != "ok" or self._run.meta.world != "sim":
+            return first, finding
+        for seed in range(first + 1, first + SIMULATED_SEEDS):
+            again = self._finding(control, seed, claim)
+            if again.outcome != "violated":
+                continue
+            if self._finding(_UNCHANGED, seed, claim).outcome == "violated":
+                return seed, Finding(claim.name, "unknown", f"with seed {seed} it fails even without the control")
+            return seed, again
+        return first, finding
+
+    def _finding(self, control: Control, seed: int, claim: Claim) -> Finding:
+        if (control.key, seed) not in self._found:
+            self._found[control.key, seed] = self._findings(control, seed)
+        return self._found[control.key, seed][claim.name]
+
+    def _findings(self, control: Control, seed: int) -> dict[str, Finding]:
+        try:
+            run, verdict = self._play(control, seed)
+        except UsageError as error:
+            return self._all_unknown(f"{COULD_NOT_START}: {error.args[0]}")
+        found = {claim.name: claim.finding_in(run, verdict) for claim in self._claims}
+        if verdict.could_not_start:
+            return self._all_unknown(verdict.reason)
+        if run.meta.complete:
+            return found
+        failed = {name: finding for name, finding in found.items() if finding.outcome == "violated"}
+        return self._all_unknown(f"the run did not finish: {run.meta.problem}") | failed
+
+    def _all_unknown(self, why: str) -> dict[str, Finding]:
+        return {claim.name: Finding(claim.name, "unknown", why) for claim in self._claims}
