@@ -86,6 +86,7 @@ nav:
           - reference/runs.md
           - reference/checkers.md
           - reference/data-checks.md
+          - reference/controls.md
           - reference/campaigns.md
       - Applications:
           - reference/containers.md

@@ -93,6 +93,8 @@ class Shrinker:
         """Returns the smallest failing case, or after a KeyboardInterrupt the smallest so far.
 
         `run` is the case's record, or None for a scenario that a nemesis drew, whose times are fixed already."""
+        # Its variants may name the checks and containers that are taken away, and a failing run needs no control.
+        failing = replace(failing, scenario=replace(failing.scenario, controls=()))
         self._best, self._drawn = failing, run is None
         self._deadline = time.monotonic() + self.seconds
         pinned = False

@@ -30,4 +30,4 @@ def why_none(claim: Claim) -> str:
     if claim.finding.about == "application":
         return "Capstan cannot switch off a part of your program; name a broken variant under `controls`"
     stated = (table.NO_CONTROL[name] for table in TABLES if name in table.NO_CONTROL)
-    return next(stated, "none fits this experiment's cluster and faults")
+    return next(stated, "nothing in this run calls on a mechanism that Capstan can switch off")

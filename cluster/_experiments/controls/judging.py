@@ -59,6 +59,7 @@ class ControlJudge:
         self._play = play
         self._claims = claims(scenario, run, verdict)
         self._found: dict[tuple[str, int], dict[str, Finding]] = {}
+        self._refused: set[str] = set()
 
     def results(self) -> list[ControlResult]:
         return [self._result(claim) for claim in self._claims]
@@ -85,7 +86,8 @@ class ControlJudge:
     def _try(self, control: Control, claim: Claim) -> ControlRun:
         seed, finding = self._deciding_run(control, claim)
         words = control.key, control.condition, control.tests
-        return ControlRun(*words, finding.outcome, finding.summary, seed, control.folder(seed))
+        folder = "" if control.key in self._refused else control.folder(seed)
+        return ControlRun(*words, finding.outcome, finding.summary, seed, folder)
 
     def _deciding_run(self, control: Control, claim: Claim) -> tuple[int, Finding]:
         """Returns the seed with which the claim has failed, or else the experiment's own, and the finding there."""
@@ -111,6 +113,7 @@ class ControlJudge:
         try:
             run, verdict = self._play(control, seed)
         except UsageError as error:
+            self._refused.add(control.key)
             return self._all_unknown(f"{COULD_NOT_START}: {error.args[0]}")
         found = {claim.name: claim.finding_in(run, verdict) for claim in self._claims}
         if verdict.could_not_start:

@@ -176,7 +176,7 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
         "untested": verdict.untested,
         "at_risk": at_risk(verdict.risk),
         "controls": control_lines(verdict.controls),
-        "control_folders": sorted({each.folder for result in verdict.controls for each in result.runs}),
+        "control_folders": sorted({each.folder for result in verdict.controls for each in result.runs} - {""}),
         "caveats": verdict.caveats,
         "teaches": scenario_description(run),
         "facts": [fact for fact in facts if fact not in own_facts],

@@ -144,7 +144,9 @@ def _replay(scenario: Scenario, step: Step, judges: Sequence[CheckSpec]) -> str:
     checks = (CheckSpec("", CHECK), *(replace(each, expect="ok", because="") for each in judges))
     again = replace(scenario, name="replay", title=f"{scenario.title}: one state again", teaches="", nemesis=None)
     seconds = minimum_duration(timeline) + 1.0
-    return writer.dump(replace(again, timeline=timeline, seconds=seconds, checks=checks, states_folder=True))
+    return writer.dump(
+        replace(again, timeline=timeline, seconds=seconds, checks=checks, controls=(), states_folder=True)
+    )
 
 
 # ── the way back ─────────────────────────────────────────────────────────────────────────────────────────────

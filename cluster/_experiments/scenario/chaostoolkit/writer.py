@@ -37,6 +37,8 @@ def experiment(
 ) -> Experiment:
     """The experiment as data. `launcher`: path of the program; `cluster`: name of the cluster that is up. UsageError
     for what cannot be expressed; with a list for `omitted` it is left out, and its reason put there."""
+    if scenario.disabled and omitted is None:
+        raise UsageError("an experiment cannot switch mechanisms off", place=scenario.place, remedy="remove `disabled`")
     if scenario.nemesis is not None:
         remedy = "convert the plan of one seed, which `scenario show FILE --seed N` prints"
         raise UsageError("an experiment cannot draw its faults", place=scenario.nemesis.places[""], remedy=remedy)

@@ -29,7 +29,7 @@ from store.config import Config
 
 DOCS = Path(__file__).resolve().parents[4] / "docs"
 GENERATED = (
-    *(f"reference/{name}.md" for name in ("scenarios", "workloads", "actions", "targets", "conditions")),
+    *(f"reference/{name}.md" for name in ("scenarios", "workloads", "actions", "targets", "conditions", "controls")),
     *("reference/checkers.md", "reference/data-checks.md", "contributing/component-checks.md"),
 )
 """The pages that have generated tables."""
