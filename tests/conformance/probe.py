@@ -60,6 +60,8 @@ async def run(host: Host, config: Config) -> None:
                     return disk.read(name)
                 except FileNotFoundError:
                     return None
+            case ["is_disabled", mechanism]:
+                return host.is_disabled(mechanism)
             case ["hang"]:
                 await asyncio.Event().wait()
             case ["clock"]:

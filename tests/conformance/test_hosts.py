@@ -43,6 +43,21 @@ def test_crash_and_restart(play: Play) -> None:
     play(scenario)
 
 
+def test_a_disabled_mechanism_stays_so_after_healing_and_a_restart(play: Play) -> None:
+    async def scenario(world: World) -> None:
+        await world.start("p", "m", PROBE)
+        rpc = Rpc(await world.join("client", "other"))
+        assert not await rpc.call("p", "do", ["is_disabled", "one"], timeout=PATIENCE)
+        await world.disable(["one"])
+        assert await rpc.call("p", "do", ["is_disabled", "one"], timeout=PATIENCE)
+        await world.heal()
+        await world.restart("p")
+        assert await rpc.call("p", "do", ["is_disabled", "one"], timeout=PATIENCE)
+        assert not await rpc.call("p", "do", ["is_disabled", "another"], timeout=PATIENCE)
+
+    play(scenario)
+
+
 def test_pause_and_resume(play: Play) -> None:
     async def scenario(world: World) -> None:
         await world.start("p", "m", PROBE)

@@ -69,13 +69,16 @@ class ControlJudge:
         named = [control_of_variant(each) for each in variants if claim.check.check in each.checks]
         general = [control_of_variant(each) for each in variants if not each.checks]
         own = named + [control for control in general if self._is_meant_for(control, claim)]
-        controls = own or controls_of(claim, self._scenario, self._run)
-        runs = tuple(self._try(control, claim) for control in controls or general)
-        said = {run.said for run in runs}
-        if not controls:
-            return ControlResult(claim.name, "uncontrolled", runs, why_none(claim))
-        if "violated" in said:
+        defaults = controls_of(claim, self._scenario, self._run)
+        controls = own + [control for control in defaults if not (own and control.decides)]
+        if not controls:  # that it holds on the variant of another check says nothing about what the experiment tests
+            controls = [replace(control, tests="", decides=False) for control in general]
+        runs = tuple(self._try(control, claim) for control in controls)
+        if any(run.said == "violated" for run in runs):
             return ControlResult(claim.name, "tested", runs)
+        said = {run.said for control, run in zip(controls, runs, strict=True) if control.decides}
+        if not said:
+            return ControlResult(claim.name, "uncontrolled", runs, why_none(claim))
         return ControlResult(claim.name, "untested" if said == {"ok"} else "undecided", runs)
 
     def _is_meant_for(self, variant: Control, claim: Claim) -> bool:

@@ -18,20 +18,20 @@ def control_lines(results: Sequence[ControlResult], *, reasons: bool = True) -> 
 def predicate(result: ControlResult, *, reasons: bool = True) -> str:
     """Returns the sentence without its subject and its full stop."""
     failed, held, unknown = ([r for r in result.runs if r.said == said] for said in ("violated", "ok", "unknown"))
-    if result.outcome == "uncontrolled":
-        if held:
-            return f"also holds {_conditions(held)}, and had no other control"
+    if not result.runs:
         return f"had no control, because {result.reason}" if reasons else "had no control"
     parts = []
     if failed:
         parts.append(f"fails {_conditions(failed)}, so this experiment tests {_tests(failed, 'and')}")
     if held:
-        untested = [run for run in held if all(run.tests != other.tests for other in failed)]
+        untested = [run for run in held if run.tests and all(run.tests != other.tests for other in failed)]
         conclusion = f", so this experiment does not test {_tests(untested, 'or')}" if untested else ""
         parts.append(f"{'still' if failed else 'also'} holds {_conditions(held)}{conclusion}")
     if unknown:
         why = f" ({unknown[0].summary})" if reasons or not failed else ""
         parts.append(f"could not be judged {_conditions(unknown)}, which proves nothing{why}")
+    if result.outcome == "uncontrolled":
+        parts.append("had no other control")
     return "; it ".join(parts)
 
 

@@ -123,6 +123,14 @@ def test_another_check_that_fails_is_not_the_same_failure() -> None:
     assert len(found.failing.scenario.timeline) == 5
 
 
+def test_a_shrunk_scenario_has_no_variants_and_keeps_what_is_disabled() -> None:
+    large = scenario(LARGE + "\ndisabled: [syncs]\ncontrols: {name: broken, disabled: proxy}")
+    shrinker = Shrinker(Here(lambda task: result(task.seed, True)), result(0, True)[0], "x.yaml", ".")
+    shrinker.limit = 2
+    small = read(shrinker.shrink(FailingCase(large, 0), nothing(large)).failing.scenario.text, "minimal.yaml")
+    assert (small.controls, small.disabled) == ((), ("syncs",))
+
+
 def test_it_ends_with_its_runs_and_says_so() -> None:
     large = scenario(LARGE)
     shrinker = Shrinker(Here(lambda task: result(task.seed, False)), result(0, True)[0], "x.yaml", ".")

@@ -88,9 +88,17 @@ def test_a_variant_replaces_the_defaults_of_the_checks_that_it_names(judge):
 
 def test_a_variant_that_names_no_check_must_turn_one_red(judge):
     verdict, lines, _ = judge({"variant-mine-0": "-+"}, (), (Variant("mine"),))
-    assert lines[1] == "linearizable: It also holds with the variant mine, and had no other control."
+    assert lines[1] == "linearizable: It also holds with the variant mine; it had no other control."
     assert verdict.status == 0
     assert judge({}, (), (Variant("mine"),))[0].status == 2
+
+
+def test_a_control_that_does_not_decide_is_told_even_beside_a_variant(judge):
+    variants = (Variant("mine", ("lost-writes",)),)
+    verdict, lines, _ = judge({"variant-mine-0": "-+"}, (replace(SYNCS, decides=False),), variants)
+    assert ["does not test syncs" in line for line in lines] == [True, True]
+    assert [each.outcome for each in verdict.controls] == ["tested", "uncontrolled"]
+    assert verdict.status == 0
 
 
 def test_a_check_without_a_control_says_so(judge):
