@@ -128,7 +128,7 @@ def test_dask_takes_the_wheel_for_the_same_capstan(installed: Installed) -> None
 
 
 def test_a_scenario_gives_the_same_result_as_in_the_checkout(installed: Installed) -> None:
-    said = installed.run("run", STORY, "--world", "sim", "--seed", "3", "--out", "in the sim")
+    said = installed.run("run", STORY, "--world", "sim", "--seed", "3", "--out", "in the sim", "--details")
     assert f"replay: capstan run {STORY} --world sim --seed 3" in said
     run, _ = load(installed.folder / "in the sim")
     assert run.meta.digest == simulate(files.load(STORY), 3).meta.digest

@@ -19,7 +19,7 @@ def play(folder, name, old="", new="", *options, status=0):
     shutil.copytree(SHIPPED / "operator", folder, dirs_exist_ok=True)
     shell = Shell(folder)
     file = shell.file("s.yaml", (folder / f"{name}.yaml").read_text().replace(old, new))
-    return shell.run("run", file, "--out", "run", *options, status=status)
+    return shell.run("run", file, "--out", "run", "--details", *options, status=status)
 
 
 @pytest.mark.soak

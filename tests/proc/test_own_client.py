@@ -74,7 +74,7 @@ def start(shell, out, workloads, timeline, checks=("linearizable", "lost-writes"
     steady = {"conditions": ["endpoints db = 1", "pod client is Ready"], "within": "120s", "after": "120s"}
     scenario = {"capstan": 1, "workloads": workloads, "steadyState": steady, "timeline": timeline, "checks": checks}
     file = shell.file("s.yaml", json.dumps({**scenario, "duration": duration, "settle": "0s"}))
-    return shell.start("run", file, "--on", "dev", "--no-report", "--out", out)
+    return shell.start("run", file, "--on", "dev", "--no-report", "--details", "--out", out)
 
 
 def awaited(*conditions):
@@ -214,7 +214,7 @@ def test_the_generator_and_the_check_of_the_manual(shell):
     run, verdict = run_directory.load(shell.folder / "seats")
     assert (verdict.subject, sum(o.mode == "final" for o in run.operations)) == ("application db", 100)
     (shell.folder / "judge.py").unlink()
-    assert "bookings were kept" in shell.run("check", "seats")
+    assert "bookings were kept" in shell.run("check", "seats", "--details")
 
 
 def test_a_client_is_off_while_its_machine_is(shell):

@@ -19,6 +19,7 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.generated.gallery import page
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.reader import read
+from tests.cluster.experiments.report.test_brief import checked_brief
 from tests.cluster.experiments.why.origins import assert_chains_reach_their_causes
 
 pytestmark = pytest.mark.slow
@@ -65,6 +66,7 @@ def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, seed: int) -
     run, verdict = play(load(scenario), seed)
     assert verdict.outcome == "holds", f"{verdict.reason} {run.meta.problem}"
     assert run.meta.complete
+    checked_brief(run, verdict)
     for strike in run.strikes:
         assert (strike.proof, strike.error) == ("confirmed", ""), f"{strike.name} of {strike.place}"
     for judged in verdict.results:

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.why import Answer
     from cluster._experiments.checkers.checker import CheckResult, Risk
     from cluster._experiments.checkers.controlled import ControlResult
+    from cluster._experiments.checkers.gaps import Gap
     from cluster._experiments.history.run import Run
     from cluster._world.interface import HostStatus
 
@@ -80,6 +81,8 @@ class Result:
     """What the run seems to test and did not, such as "no pod was touched"."""
     risk: Risk | None = None
     """What the faults could have harmed, as counts. It is None unless the verdict holds and a fault struck."""
+    gaps: tuple[Gap, ...] = field(default=(), repr=False)
+    """The `key` and the `facts` of each sentence in `untested`, the most important one first."""
     controls: tuple[ControlResult, ...] = field(default=(), repr=False)
     """With `control=True`, what the control runs have shown about each check."""
 

@@ -457,5 +457,5 @@ def _prepare(
 
 def _result(run: Run, scenario: Scenario, place: Path | None, controls: ControlRuns | None = None) -> Result:
     verdict = judge(run, scenario, place, controls=controls)
-    limits = verdict.subject, verdict.untested, verdict.risk
+    limits = verdict.subject, verdict.untested, verdict.risk, verdict.gaps
     return Result(verdict.outcome, verdict.reason, place, verdict.results, run, *limits, controls=verdict.controls)

@@ -212,6 +212,7 @@ def _convert(history: Sequence[Operation], to: str, output: str) -> int:
 )
 @click.option("--out", "target", default="", metavar="FILE", help="With --to-format: the file to write.")
 @click.option("-o", "--output", "output", default="", help="`json` for data.")
+@click.option("--details", is_flag=True, help="Print every check and gap of a run that holds, too.")
 @click.option("--list", "listed", is_flag=True, help="List every check with its options.")
 def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chosen: Any) -> int:
     """Check a history (JSON lines, msgpack, Jepsen's EDN, JSON or log lines), or the recorded run in a folder.
@@ -253,14 +254,10 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
             if missing and not chosen["salvage"]:
                 raise UsageError(missing[0], place=file, remedy="--salvage writes the operations that are there")
             return _convert(run.operations, chosen["to"], chosen["target"])
-        from cluster._experiments.report.explanation import (
-            explanation_lines,  # a slow import that a single history does without
-        )
-
         verdict = _evaluate(run, requests or _checks_of(run, path))
         if not requests:
             verdict = _with_recorded_controls(verdict, path)
-        return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
+        return _print_run(run, verdict, path, missing, chosen)
     if path.name in PARTS and (path.parent / "run.json").exists():
         whole = command_line("check", path.parent)
         remedy = f"{whole}, or with --to-format FORMAT for its operations in another format"
@@ -295,6 +292,20 @@ def _evaluate(run: Run, checks: Sequence[CheckRequest]) -> Verdict:
         return evaluate(run, checks, time.monotonic)
 
 
+def _print_run(run: Run, verdict: Verdict, folder: Path, missing: Sequence[str], chosen: dict[str, Any]) -> int:
+    # A single history does without these slow imports.
+    from cluster._experiments.execution.run_directory import REPORT
+    from cluster._experiments.report.brief import brief
+    from cluster._experiments.report.explanation import explanation_lines
+
+    if verdict.outcome != "holds" or chosen["details"] or chosen["output"]:
+        return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
+    print(brief(run, verdict, folder / REPORT if (folder / REPORT).exists() else folder))
+    for line in control_lines(verdict.controls, reasons=False):
+        print(printable(line))
+    return verdict.status
+
+
 def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequence[str] = ()) -> int:
     if output not in ("", "json"):
         raise UsageError(
@@ -315,7 +326,7 @@ def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequen
     for line in (*explanation, *map(printable, control_lines(verdict.controls))):
         print(line)
     if verdict.risk:
-        print(f"at risk: {at_risk(verdict.risk)}")
+        print(at_risk(verdict.risk))
     word = outcome_word(verdict)
     said = headline(verdict) if word == "holds" else reason(verdict)
     print(printable(f"{WORDS.get(word, word)}: {said}{limits(verdict)}"))

@@ -41,6 +41,7 @@ from cluster._experiments.execution.cluster_setup import check_pod_network_fits,
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Run
+from cluster._experiments.report.brief import brief
 from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.summary import summary
@@ -116,6 +117,7 @@ _WHY_DIFFERENT = {
     help="With --seeds: record failing runs in this folder.",
 )
 @click.option("--report/--no-report", "report", default=True, show_default=True, help="Write the HTML report.")
+@click.option("--details", is_flag=True, help="Print every check and gap of a run that holds, too.")
 @out.as_json
 def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     """Run SCENARIO, a file or the name of a shipped one (`scenario list`), check it, and record it in a folder.
@@ -155,7 +157,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     if chosen == "proc":
         require_linux()
         check_requirements(scenario, cluster_folder(flags["on"]) if flags["on"] else None)
-    printer = RunPrinter(quiet=output == "json")
+    printer = RunPrinter(quiet=output == "json", details=flags["details"])
     place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)
     replay = replaying(
         file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=(*more, *["--control"] * control)
@@ -253,8 +255,9 @@ def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:
 class RunPrinter:
     """Prints the course of a run."""
 
-    def __init__(self, *, quiet: bool) -> None:
+    def __init__(self, *, quiet: bool, details: bool = False) -> None:
         self.quiet = quiet
+        self.details = details
 
     def begin(self, scenario: Scenario, environment: RunEnvironment, seed: int) -> None:
         self._say(printable(f"{scenario.title or scenario.name} ({environment.name}, seed {seed})"))
@@ -263,8 +266,12 @@ class RunPrinter:
         self._say(f"{when:9.3f} s  {printable(text)}")
 
     def end(self, run: Run, verdict: Verdict, place: Path, *, report: bool) -> None:
+        page = place / run_directory.REPORT if report else place
+        if verdict.outcome == "holds" and not self.details:
+            self._say(brief(run, verdict, page, colour=sys.stdout.isatty()))
+            return
         self._say(summary(run, verdict, colour=sys.stdout.isatty()))
-        self._say(f"report: {place / run_directory.REPORT if report else place}")
+        self._say(f"report: {page}")
         for line in bundle_lines(place):
             self._say(line)
 

@@ -72,10 +72,12 @@ class Finding:
     """The name of an own check, by which a hunt tells its violations from those of another."""
     judged: Sequence[Operation] | None = field(default=None, compare=False, repr=False)
     """The writes whose fate it knows, if these are not all that it has read. Only they count as at risk."""
-    untested: Sequence[str] = field(default=(), compare=False)
-    """A clause for each anomaly that it has seen, and that its options let pass. The verdict keeps them."""
     gaps: Sequence[Gap] = field(default=(), compare=False)
     """What its outcome seems to cover, and does not. The verdict keeps them."""
+
+    @property
+    def untested(self) -> Sequence[str]:
+        return tuple(map(str, self.gaps))
 
     @property
     def sentence(self) -> str:
@@ -224,7 +226,7 @@ class Verdict:
     """Each volume that a power cut has robbed of data or had to spare, after the name of that fault."""
     risk: Risk | None = None
     """What was at risk, if it holds and a fault has struck what its clients asked."""
-    gaps: tuple[Gap, ...] = field(default=(), compare=False)
+    gaps: tuple[Gap, ...] = ()
     """What `untested` says in words, as values with keys. The most important one is first."""
     controls: tuple[ControlResult, ...] = ()
     """What the control runs have shown, if there were any. If a check has held on all, "control" is `missing`."""

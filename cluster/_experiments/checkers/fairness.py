@@ -10,9 +10,8 @@ Only an ok needs a fair run. A violation is one whatever the faults did.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from cluster._base.cluster_names import in_world, split
 from cluster._experiments.checkers.application import (
@@ -27,6 +26,7 @@ from cluster._experiments.checkers.application import (
 from cluster._experiments.checkers.checker import STORE, Missing
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import Window, fault_end, machine_of
+from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.subjects import Subjects
 from cluster._experiments.checkers.volume_losses import why_spared
@@ -36,7 +36,6 @@ from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.faults import POD
 
-NO_FAULT, NO_HIT, NO_POD = "there was no fault", "no fault hit anything", "no pod was touched"
 BEYOND_HEALING: tuple[EffectKind, ...] = ("wiped", "damaged")
 """What a fault has done to files stays when it ends."""
 _WRITABLE = ("persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir")
@@ -52,10 +51,6 @@ class Weakness:
     remedy: str = ""
     of_data: bool = False
 
-    @property
-    def sentence(self) -> str:
-        return f"`{self.fault.name}` {self.lacking}"
-
 
 def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_answers: bool) -> Missing | None:
     """Returns why an ok would say nothing about the application. Unless it `wants_answers`, a check may be about
@@ -70,7 +65,7 @@ def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_an
         return Missing("touch", f"{text}; aim at its pods, their connections or their nodes")
     for each in weaknesses(run, application):
         if judges_data or not each.of_data:
-            return Missing("strength", "; ".join(filter(None, (each.sentence, each.remedy))))
+            return Missing("strength", "; ".join(filter(None, (f"`{each.fault.name}` {each.lacking}", each.remedy))))
     return None
 
 
@@ -91,9 +86,9 @@ def names_control_plane(run: Run, fault: InjectedFault) -> bool:
         return True
     if fault.objects or any(name.startswith(POD) for name in fault.targets):
         return False
-    if fault.args.get("shape") and not fault.args.get("of"):
-        return str(fault.args["shape"]) == "minority-with-leader"
-    return not all(map(_is_worker, machines_of(run, fault))) if fault.targets else bool(fault.args.get("kinds"))
+    if fault.was("default sides"):
+        return fault.was("around the leader")
+    return not all(map(_is_worker, machines_of(run, fault))) if fault.targets else fault.was("by kind of message")
 
 
 def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
@@ -135,51 +130,37 @@ def has_volume(pod: SeenPod) -> bool:
     return any(kind in volume for volume in pod.object["spec"].get("volumes") or () for kind in _WRITABLE)
 
 
-def writable_mounts(pod: SeenPod) -> list[Mapping[str, Any]]:
-    """Returns the `volumeMounts` of its containers in which a program can keep data."""
-    spec = pod.object["spec"]
-    names = {volume["name"] for volume in spec.get("volumes") or () if not volume.keys().isdisjoint(_WRITABLE)}
-    mounts = (mount for container in spec["containers"] for mount in container.get("volumeMounts") or ())
-    return [mount for mount in mounts if mount["name"] in names and not mount.get("readOnly")]
-
-
 # ── what was not tested ──────────────────────────────────────────────────────────────────────────────────────
 
 
-def untested(run: Run, subjects: Subjects, applications: Sequence[Application], *, store: bool) -> tuple[str, ...]:
-    """Returns a clause for each thing that a reader would take for tested. `applications` are those that checks have
-    judged, and `store` says that the other checks judge the store only."""
+def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, store: bool) -> Iterator[Gap]:
+    """`applications` are those that checks have judged, and `store` says that the other checks judge the store only."""
     if not subjects.has_cluster or "timeline" not in (run.meta.phases or ("timeline",)):
-        return ()
-    faults, found = hitting(run), list[str]()
+        return
+    faults = hitting(run)
     is_calm = not faults and not any(each.role == "change" for each in run.moments)
     if is_calm:
-        found.append(NO_HIT if run.strikes else NO_FAULT)
+        yield gap("no-hit" if run.strikes else "no-fault")
     elif applications:
-        found += [*_untouched(run, applications), *_only_addons(run, applications), *_unasked(run, applications)]
+        yield from (*_untouched(run, applications), *_only_addons(run, applications), *_unasked(run, applications))
     if store and not is_calm and not touching_store(run, faults):
-        found.append(f"no fault touched {STORE}")
-    found += _unjudged(run, subjects, applications)
-    found += _weaker(run, applications)
-    found += _unrevealed_lies(run)
-    found += _left_to_chance(run)
-    found += [f"it is not known which pods the clients used ({a.unseen})" for a in applications if a.unseen]
-    return tuple(dict.fromkeys(found))
+        yield gap("store-untouched")
+    yield from _unjudged(run, subjects, applications)
+    yield from _weaker(run, applications)
+    yield from _unrevealed_lies(run)
+    yield from (gap("pods-unknown", why=each.unseen) for each in applications if each.unseen)
 
 
-def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     weak = [each for application in applications for each in weaknesses(run, application)]
-    yield from (each.sentence for each in weak)
+    yield from (gap("weak-fault", fault=each.fault.name, lacking=each.lacking) for each in weak)
     healed = (fault for fault in hitting(run) if fault.healed_at_once and not fault.did(*BEYOND_HEALING))
     if brief := [fault for fault in healed if all(each.fault is not fault for each in weak)]:
-        yield f"{_listed(brief)} was healed at once"
+        yield gap("healed-at-once", faults=_listed(brief))
+    yield from (gap("fault-left-out", place=event.place) for event in run.moments if event.role == "left out")
 
 
-def _left_to_chance(run: Run) -> Iterator[str]:
-    return (f"chance left out the fault at {event.place}" for event in run.moments if event.role == "left out")
-
-
-def _unrevealed_lies(run: Run) -> Iterator[str]:
+def _unrevealed_lies(run: Run) -> Iterator[Gap]:
     """A volume that lies about its syncs behaves like any other until its machine loses power."""
     faults = hitting(run)
     cuts = [each for each in faults if each.losses and each.did("unsynced lost")]
@@ -192,44 +173,44 @@ def _unrevealed_lies(run: Run) -> Iterator[str]:
             for cut in later
         )
         if (pods or lie.on_containers) and not any(reveals):
-            yield f"no power cut followed `{lie.name}`, and only that would show what the lie loses"
+            yield gap("lie-unrevealed", fault=lie.name)
 
 
-def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     faults = hitting(run)
     touches = [[touch_of(run, application, fault) for fault in faults] for application in applications]
     spared = [a for a, own in zip(applications, touches, strict=True) if "pods" not in own]
     spared = [each for each in spared if not changes_reaching_pods(run, each)]
     if len(spared) == len(applications):
-        yield NO_POD if faults else f"{NO_FAULT}, and {NO_POD}"
+        yield gap("no-pod-touched")
         return
-    yield from (f"{NO_POD} in {each.title}" for each in spared)
+    yield from (gap("application-untouched", application=each.title) for each in spared)
     aside = [fault for at, fault in enumerate(faults) if not any(own[at] == "pods" for own in touches)]
     if aside := [fault for fault in aside if not (fault.may_miss or names_control_plane(run, fault))]:
-        yield f"{_listed(aside)} touched no pod of the application"
+        yield gap("fault-elsewhere", faults=_listed(aside))
 
 
 def _on_pods(run: Run, application: Application) -> list[InjectedFault]:
     return [fault for fault in hitting(run) if touch_of(run, application, fault) == "pods"]
 
 
-def _only_addons(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+def _only_addons(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     """A client that looks up one name makes kube-dns a part of its application, wherever that happens to run."""
     for each in applications:
         own = without_addons(each)
         if _on_pods(run, each) and not _on_pods(run, own) and not changes_reaching_pods(run, own):
-            yield f"only pods of kube-system were touched in {each.title}"
+            yield gap("only-addons-touched", application=each.title)
 
 
-def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     """Yields what no request can have noticed, because the clients ask too seldom or lost their power too."""
     for each in applications:
         own = [o for o in run.operations if workload_of(o) in each.workloads and o.error != CLIENT_OFF]
         spans = [(o.start, o.failure.time if o.failure else o.end) for o in own]
         if missed := [fault for fault in _on_pods(run, each) if not _overlaps(spans, _time_of_effect(run, fault))]:
-            yield f"no client asked during {_listed(missed)}"
+            yield gap("no-request-during-fault", faults=_listed(missed))
         if any(not _overlaps(spans, (change.time, math.inf)) for change in changes_reaching_pods(run, each)[:1]):
-            yield f"no client asked after {each.title} was changed"
+            yield gap("no-request-after-change", application=each.title)
 
 
 def _time_of_effect(run: Run, fault: InjectedFault) -> Window:
@@ -243,13 +224,13 @@ def _overlaps(spans: Sequence[Window], window: Window) -> bool:
     return any(since < window[1] and window[0] < until for since, until in spans)
 
 
-def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[str]:
+def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[Gap]:
     judged = {name for application in applications for name in application.workloads}
     if idle := [name for name in subjects.asking_pods if name not in judged]:
-        yield f"no check judges the answers to {', '.join(idle)}"
+        yield gap("answers-unjudged", workloads=", ".join(idle))
     unasked = (fault for fault in hitting(run) if not _asked_through_api(run, fault))
     if not run.meta.asks_pods and any(_meets_any_pod(run, subjects, fault) for fault in unasked):
-        yield "no client asked the pods"
+        yield gap("pods-unasked")
 
 
 def _asked_through_api(run: Run, fault: InjectedFault) -> bool:

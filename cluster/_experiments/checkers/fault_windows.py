@@ -132,10 +132,10 @@ def _describe_cut(run: Run, fault: InjectedFault, name: str) -> str:
     if not fault.groups:
         return ""
     names = {name, machine_of(run, name)}
-    shape, groups = "" if fault.is_one_way else fault.args.get("shape"), fault.groups
-    if shape == "majorities-ring":
+    groups = fault.groups
+    if fault.was("ring") and not fault.is_one_way:
         return "received messages only from its neighbours in a ring"
-    if shape == "bridge" and len(groups) == 3:
+    if fault.was("bridge") and not fault.is_one_way and len(groups) == 3:
         if names & set(groups[1]):
             return "was the only link between two sides"
         groups = (groups[0], groups[2])

@@ -27,7 +27,7 @@ from functools import cached_property
 
 from cluster._base.cluster_names import HUB, in_world
 from cluster._experiments.checkers import clusters as member_clusters
-from cluster._experiments.checkers import fairness, own_clients, run_validity
+from cluster._experiments.checkers import fairness, gaps, own_clients, run_validity
 from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import COULD_NOT_START, Check, Finding, Missing, PodChoice
 from cluster._experiments.checkers.clients.availability import of_these_clients
@@ -90,8 +90,8 @@ class Grounds:
         self.subjects = Subjects(run)
         self.judged: list[Subject] = []
         """The subject of each check that `judge` has been called for."""
-        self.unrisked: dict[str, None] = {}
-        """A clause for each thing that the ok of a check of data seems to cover, although it was not at risk."""
+        self.unrisked: list[gaps.Gap] = []
+        """Each thing that the ok of a check of data seems to cover, although it was not at risk."""
         self._exposures: dict[Application | None, Exposure] = {}
         self._sides: dict[tuple[Application | None, bool], Sides | None] = {}
         self._recorded = run
@@ -253,8 +253,7 @@ class Grounds:
             operations = operations_read(self._recorded, case.check, case.options)
         if missing := exposure.missing_pods(needs.pods_read) or exposure.missing(operations, needs.stake):
             return missing
-        clauses = exposure.untested(operations, needs.stake, compares_pods=bool(needs.pods_read))
-        self.unrisked.update(dict.fromkeys(clauses))
+        self.unrisked += exposure.gaps(operations, needs.stake, compares_pods=bool(needs.pods_read))
         return None
 
     def _unreal(self, case: _Case) -> Missing | None:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from cluster._base.cluster_names import in_world
 from cluster._experiments.checkers.application import Application, effects_on_pods, pods_struck
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
-from cluster._experiments.checkers.fairness import writable_mounts
 from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.history.effects import ON_LINKS, Effect, EffectKind
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
@@ -21,7 +20,6 @@ from cluster._world.faults import OUTSIDE, POD
 from cluster._world.ruleset import is_traffic
 
 _DOWN: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off")
-_ON_FILES: tuple[EffectKind, ...] = ("wiped", "damaged", "disk failing", "disk lying", "disk slowed")
 _DYING = 0.05
 """Seconds after the beginning of a fault, and before its end, in which a pod may still or again run."""
 _QUIET = 1.0
@@ -30,66 +28,20 @@ _QUIET = 1.0
 
 def near_misses(
     run: Run, application: Application, faults: Sequence[InjectedFault], operations: Sequence[Operation]
-) -> Iterator[str]:
-    """Yields a clause for each. `faults` have struck the application, whose `operations` a check has judged."""
-    writes = list(filter(is_acknowledged_write, operations))
+) -> Iterator[Gap]:
+    """The `faults` have struck the application, whose `operations` a check has judged."""
     cuts = [fault for fault in faults if fault.did("unsynced lost")]
-    if cuts and all(_was_synced(run, cut, writes) for cut in cuts):
-        yield f"`sync` had made every write durable before `{cuts[0].name}`"
-    elif cuts:
-        yield from _gentle_cuts(application, cuts, writes)
-    moves = [fault for fault in faults if fault.did("clock moved")]
-    if moves and all(map(_is_one_jump_forward, moves)):
-        yield "the clocks only jumped forward, so a time that comes twice may not show"
+    yield from _quiet_cuts(application, cuts, list(filter(is_acknowledged_write, operations)))
     divisions = [fault for fault in faults if _divided_replicas(application, fault)]
     if divisions and all(_cut_off_clients(application, fault) for fault in divisions):
-        text = f"`{divisions[0].name}` cut off the clients too, so the answers of a pod without its peers may not show"
-        yield f"{text}; a `partition` between pods spares the clients"
-    for fault in faults:
-        if not fault.may_miss:
-            yield from _of_one_fault(run, application, fault, cuts, operations)
-
-
-def _of_one_fault(
-    run: Run,
-    application: Application,
-    fault: InjectedFault,
-    cuts: Sequence[InjectedFault],
-    operations: Sequence[Operation],
-) -> Iterator[str]:
-    if server := spared_server(application, fault):
-        yield f"`{fault.name}` left the container {server} alone"
-    if _hit_only_probes(application, fault):
-        yield f"`{fault.name}` hit no connection of a client or a pod; `at` puts clients on the cluster's machines"
-    if fault.did(*_ON_FILES):
-        yield from _spared_files(run, application, fault)
-    if fault.args.get("way") == "sync-error":
-        yield from _harmless_failed_syncs(run, fault, cuts)
-    if answer_of_the_dead(run, application, fault, operations):
-        yield (
-            f"the client answered `ok` while `{fault.name}` kept every pod down, so its answers may not be the server's"
-        )
-
-
-def _spared_files(run: Run, application: Application, fault: InjectedFault) -> Iterator[str]:
-    if files := fault.args.get("files"):
-        yield f"`{fault.name}` hit no file but {', '.join(files)}"
-    if not (volume := fault.args.get("volume")):
-        return
-    struck = pods_struck(run, application, fault)
-    mounts = [mount for pod in application.members if pod.name in struck for mount in writable_mounts(pod)]
-    hit = {mount["name"] for mount in mounts if volume in (mount["name"], mount["mountPath"])}
-    if spared := sorted({mount["mountPath"] for mount in mounts if mount["name"] not in hit}):
-        yield f"`{fault.name}` left the files in {', '.join(spared)} alone"
-
-
-def _harmless_failed_syncs(run: Run, fault: InjectedFault, cuts: Sequence[InjectedFault]) -> Iterator[str]:
-    """The data of a sync that has failed stays unsynced, so the next one that succeeds saves it."""
-    later = [cut.since for cut in cuts if cut.since >= fault.since]
-    if not later:
-        yield f"no power cut followed `{fault.name}`, and only that would show what a failed sync loses"
-    elif min(later) > fault_end(fault, run):
-        yield f"`{fault.name}` ended before the power cut, so a later sync may have saved its data; try `sync-drop`"
+        yield gap("clients-cut-off-too", fault=divisions[0].name)
+    for fault in (fault for fault in faults if not fault.may_miss):
+        if server := spared_server(application, fault):
+            yield gap("only-sidecar-hit", fault=fault.name, container=server)
+        if _hit_only_probes(application, fault):
+            yield gap("only-probes-hit", fault=fault.name)
+        if answer_of_the_dead(run, application, fault, operations):
+            yield gap("answered-while-down", fault=fault.name)
 
 
 def _connections_cut(fault: InjectedFault) -> list[tuple[str, str]]:
@@ -109,23 +61,16 @@ def _cut_off_clients(application: Application, fault: InjectedFault) -> bool:
     return (application.sites or {OUTSIDE}) <= sources
 
 
-def _is_one_jump_forward(fault: InjectedFault) -> bool:
-    return "period" not in fault.args and fault.args.get("by", 0) > 0
-
-
-def _gentle_cuts(application: Application, cuts: Sequence[InjectedFault], writes: Sequence[Operation]) -> Iterator[str]:
+def _quiet_cuts(application: Application, cuts: Sequence[InjectedFault], writes: Sequence[Operation]) -> Iterator[Gap]:
     """A program that syncs soon after its answer loses only what was acknowledged just before a cut."""
     if any(loss.bytes and loss.pod in application.pods for cut in cuts for loss in cut.losses or ()):
         return
-    if all(list(cut.args.get("calls") or ()) == ["sync"] for cut in cuts):
-        yield "the power was cut only right after syncs, so an answer before its sync would not show"
-        return
     moments = [effect.since for cut in cuts for effect in cut.effects_of("unsynced lost")]
-    gaps: list[float] = []
+    pauses: list[float] = []
     for moment in moments:
-        gaps += [moment - write.end for write in writes if write.end <= moment + _DYING]
-    if gaps and min(gaps) > _QUIET:
-        yield f"no write was acknowledged in the {min(gaps):.1f} s before a power cut, so a late sync would not show"
+        pauses += [moment - write.end for write in writes if write.end <= moment + _DYING]
+    if pauses and min(pauses) > _QUIET:
+        yield gap("quiet-before-cut", seconds=f"{min(pauses):.1f}")
 
 
 def answer_of_the_dead(
@@ -149,12 +94,6 @@ def _surely_until(run: Run, fault: InjectedFault, effect: Effect) -> float:
     """An effect without an end of its own stops at some moment while its fault is undone."""
     end = fault_end(fault, run)
     return effect.until if effect.until < end else end - fault.healing
-
-
-def _was_synced(run: Run, cut: InjectedFault, writes: Sequence[Operation]) -> bool:
-    syncs = [event.time for event in run.moments if event.role == "sync" and event.time <= cut.since]
-    last = max(syncs, default=math.inf)
-    return bool(syncs) and not any(last < write.start and write.end < cut.since for write in writes)
 
 
 def spared_server(application: Application, fault: InjectedFault) -> str:

@@ -46,7 +46,7 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.crash_points import last_crash_point
 from cluster._experiments.checkers.datatypes import check as datatypes_check
 from cluster._experiments.checkers.federation import cluster_failover, convergence, hub_loss, once, replicas
-from cluster._experiments.checkers.gaps import Gap, ranked
+from cluster._experiments.checkers.gaps import Gap, gap, ranked
 from cluster._experiments.checkers.grounds import OF_PODS, Grounds
 from cluster._experiments.checkers.kubernetes import (
     api_watches,
@@ -229,13 +229,20 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
         subject = _subject_of_all(grounds, results)
         verdict = replace(verdict, subject=subject.name, about=subject.about)
     verdict = replace(verdict, gaps=() if verdict.could_not_start else ranked(_gaps(grounds, results)))
-    untested = () if verdict.could_not_start else (*map(str, verdict.gaps), *_untested(grounds, results))
+    untested = tuple(map(str, verdict.gaps))
     losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
     risk = _risk(grounds, results) if verdict.outcome == "holds" else None
     return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses, risk=risk)
 
 
 def _gaps(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Gap]:
+    applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
+    store = _subjects_of(results) - {"application"} == {"store"}
+    yield from fairness.gaps(grounds.run, grounds.subjects, applications, store=store)
+    yield from grounds.unrisked
+    yield from unjudged_data(grounds.run, applications, [check_named(r.finding.check) for r in results])
+    if failing := grounds.with_uncounted_failures([name for each in applications for name in each.workloads]):
+        yield gap("failures-uncounted", workloads=", ".join(failing))
     for result in results:
         yield from result.finding.gaps
     yield from reactions.without_reaction(grounds.run)
@@ -247,16 +254,6 @@ def _risk(grounds: Grounds, results: Sequence[CheckResult]) -> Risk | None:
     if "application" in judged:
         return grounds.exposure(_subject_of_all(grounds, results).application).risk()
     return grounds.exposure(None).risk() if "store" in judged else None
-
-
-def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ...]:
-    applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
-    store = _subjects_of(results) - {"application"} == {"store"}
-    found = (*fairness.untested(grounds.run, grounds.subjects, applications, store=store), *grounds.unrisked)
-    found = (*found, *dict.fromkeys(clause for result in results for clause in result.finding.untested))
-    found = (*found, *unjudged_data(grounds.run, applications, [check_named(r.finding.check) for r in results]))
-    failing = grounds.with_uncounted_failures([name for each in applications for name in each.workloads])
-    return (*found, f"no check counts the failed requests of {', '.join(failing)}") if failing else found
 
 
 def _subjects_of(results: Sequence[CheckResult]) -> set[str]:

@@ -13,7 +13,7 @@ hazard this module objects to nothing, because `fairness.py` says that the subje
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import accumulate
@@ -34,8 +34,8 @@ from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_w
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
-from cluster._experiments.checkers.narrow_workloads import narrowings
 from cluster._experiments.checkers.near_misses import near_misses
 from cluster._experiments.history.crash_states import sweeps_in
 from cluster._experiments.history.effects import EffectKind
@@ -50,13 +50,8 @@ _BESIDE_PODS = {"ConfigMap", "Secret", "Service", "Ingress", "NetworkPolicy", "P
 _OPENING = 1.0
 """A client sends its first request within so many seconds after it has connected."""
 
-Idleness = Literal["unused", "too early", "too late"]
-"""Why a hazard has put nothing at risk."""
-_CLAUSES: Mapping[Idleness, str] = {
-    "unused": "struck only pods that served no client or peer",
-    "too early": "came before the first write that can be judged",
-    "too late": "came after the last answer",
-}
+Idleness = Literal["fault-on-idle-pods", "fault-too-early", "fault-too-late"]
+"""Why a hazard has put nothing at risk, as the key of a gap."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +89,7 @@ class Exposure:
             reasons = [self._idleness(hazard, span, stake) for hazard in self.hazards]
             if reasons and all(reasons):
                 # The hazard that came closest has the remedy that is the least work.
-                closest = [at for at, why in enumerate(reasons) if why != "unused"] or [0]
+                closest = [at for at, why in enumerate(reasons) if why != "fault-on-idle-pods"] or [0]
                 return Missing("risk", self._explain(self.hazards[closest[-1]], reasons[closest[-1]], workload))
         return None
 
@@ -109,14 +104,14 @@ class Exposure:
 
     def _idleness(self, hazard: Hazard, span: _Span, stake: Stake) -> Idleness | None:
         if self._struck_only_unused(hazard):
-            return "unused"
+            return "fault-on-idle-pods"
         starts_afresh = hazard.ends and self._knows_pods and hazard.pods >= self._serving
         needs_writes = stake == "writes" or (starts_afresh and span.first_write < math.inf)
         if needs_writes and span.first_write >= hazard.until:
-            return "too early"
+            return "fault-too-early"
         # A check of writes reads the final state, and says by itself if it has none.
         if stake == "operations" and span.last_answer <= hazard.since:
-            return "too late"
+            return "fault-too-late"
         return None
 
     def _struck_only_unused(self, hazard: Hazard) -> bool:
@@ -139,10 +134,10 @@ class Exposure:
 
     def _explain(self, hazard: Hazard, why: Idleness | None, workload: str) -> str:
         whose, of = (f" of the workload {workload}", f" of {workload}") if workload else ("", "")
-        if why == "unused":
+        if why == "fault-on-idle-pods":
             text = f"`{hazard.name}` struck only {_pods(hazard.pods)}, which served neither the clients nor their pods"
             remedy = f"aim at {_pods(self._asked)}, or let the clients ask every replica"
-        elif why == "too late":
+        elif why == "fault-too-late":
             text = f"no operation{whose} was answered after `{hazard.name}` began at {hazard.since:.1f} s"
             remedy = f"put `await: operations{of} answering >= 10` after it"
         else:
@@ -155,8 +150,8 @@ class Exposure:
 
     # ── what a verdict says ──────────────────────────────────────────────────────────────────────────────────
 
-    def untested(self, operations: Iterable[Operation], stake: Stake, *, compares_pods: bool) -> Iterator[str]:
-        """Yields a clause for each thing that the ok of a check of these operations seems to cover, and does not."""
+    def gaps(self, operations: Iterable[Operation], stake: Stake, *, compares_pods: bool) -> Iterator[Gap]:
+        """Yields each thing that the ok of a check of these operations seems to cover, and does not."""
         if self._application is None:
             return
         operations = list(operations)
@@ -165,26 +160,25 @@ class Exposure:
             for hazard in self.hazards:
                 why = None if hazard.may_miss else self._idleness(hazard, span, stake)
                 if why:
-                    yield f"`{hazard.name}` {_CLAUSES[why]}"
+                    yield gap(why, fault=hazard.name)
         if compares_pods and len(self._read_at_last) == 1:
-            yield f"the final reads reached only {_pods(self._read_at_last)}"
+            yield gap("one-replica-read", pod=_pods(self._read_at_last))
         if reboots := self._reboots_with_volumes():
-            yield f"`{reboots[0].name}` kept what was not synced, which a plain `poweroff` would lose"
+            yield gap("unsynced-kept", fault=reboots[0].name)
         yield from self._only_graceful_ends()
-        yield from narrowings(self._run, operations)
         if missed := [each for each in self._run.strikes if each.error or each.proof == "nothing to hit"]:
-            yield f"{some_names([f'`{each.name}`' for each in missed])} hit nothing"
+            yield gap("fault-missed", faults=some_names([f"`{each.name}`" for each in missed]))
         last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
         for fault in self._struck:
             if fault.did(*fairness.BEYOND_HEALING, "disk failing") and not fault.may_miss and fault.since > last_end:
-                yield f"no restart followed `{fault.name}`, so the answers may have come from memory"
+                yield gap("no-restart", fault=fault.name)
 
-    def _only_graceful_ends(self) -> Iterator[str]:
+    def _only_graceful_ends(self) -> Iterator[Gap]:
         """A program that is asked to stop may save its data, and one that crashes cannot."""
-        if any(fault.did("ended", "containers ended") or fault.args.get("grace") == 0 for fault in self._struck):
+        if any(fault.did("ended", "containers ended") or fault.was("without grace") for fault in self._struck):
             return
         if ending := next((hazard for hazard in self.hazards if hazard.ends), None):
-            yield f"no pod crashed, since `{ending.name}` lets a program save its data first"
+            yield gap("no-crash", fault=ending.name)
 
     def _reboots_with_volumes(self) -> list[InjectedFault]:
         """Returns the faults that look like a loss of power and are none, unless another one was."""
@@ -243,9 +237,11 @@ class Exposure:
         return round(1000 * longest) if longest > AT_ONCE else None
 
     def _ext4_cuts(self) -> int | None:
-        orders = [fault.args.get("order") for fault in self._struck if fault.did("unsynced lost") and fault.losses]
-        orders += [sweep.order for sweep in sweeps_in(self._run.finals)]
-        return len(orders) if set(orders) == {"ext4"} else None
+        ext4 = [
+            fault.was("in the order of ext4") for fault in self._struck if fault.did("unsynced lost") and fault.losses
+        ]
+        ext4 += [sweep.order == "ext4" for sweep in sweeps_in(self._run.finals)]
+        return len(ext4) if ext4 and all(ext4) else None
 
     def _unwiped_pods(self, pods: Iterable[SeenPod]) -> int | None:
         keeping = self._served_before_last_hazard(filter(fairness.has_volume, pods))
@@ -257,7 +253,7 @@ class Exposure:
 
     def _may_have_torn(self, fault: InjectedFault) -> bool:
         has_taken_bytes = any(loss.bytes for loss in self._losses_of([fault]))
-        return fault.did("damaged") or (has_taken_bytes and fault.args.get("unsynced", "lost") != "lost")
+        return fault.did("damaged") or (has_taken_bytes and fault.was("tearing"))
 
     def _recorded_removals(self) -> int | None:
         counts = [sweep.removals for sweep in sweeps_in(self._run.finals) if sweep.removals is not None]

@@ -7,28 +7,27 @@ from collections.abc import Iterator, Sequence
 from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import Check, Needs
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
+from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.history.crash_states import sweeps_in
 from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.history.run import Run
 
-_BLIND = "no check looks for lost writes"
 
-
-def unjudged_data(run: Run, applications: Sequence[Application], checks: Sequence[Check]) -> Iterator[str]:
-    """Yields a clause for each gap. The `applications` are those that some check has judged."""
+def unjudged_data(run: Run, applications: Sequence[Application], checks: Sequence[Check]) -> Iterator[Gap]:
+    """The `applications` are those that some check has judged."""
     asked = {name for application in applications for name in application.workloads} & run.meta.own_clients.keys()
     writing = dict.fromkeys(o.workload for o in run.operations if o.workload in asked and is_acknowledged_write(o))
     needs = [check.needs for check in checks if not check.needs.requests]
     gaps: dict[str, list[str]] = {}
     for workload in writing:
-        if gap := _gap(run, workload, needs):
-            gaps.setdefault(gap, []).append(workload)
+        if key := _gap(run, workload, needs):
+            gaps.setdefault(key, []).append(workload)
         if _could_replicas_lag(run, applications) and _misses_stale_reads(run.meta.own_clients[workload], needs):
-            gaps.setdefault("no check looks for stale reads", []).append(workload)
+            gaps.setdefault("stale-reads-unjudged", []).append(workload)
     for sweep in sweeps_in(run.finals):
         if not sweep.sees_losses:
-            gaps.setdefault(_BLIND, []).extend(sweep.workloads)
-    return (f"{gap} of {', '.join(workloads)}" for gap, workloads in gaps.items())
+            gaps.setdefault("losses-unjudged", []).extend(sweep.workloads)
+    return (gap(key, workloads=", ".join(workloads)) for key, workloads in gaps.items())
 
 
 def _gap(run: Run, workload: str, needs: Sequence[Needs]) -> str:
@@ -36,15 +35,9 @@ def _gap(run: Run, workload: str, needs: Sequence[Needs]) -> str:
     reading = [each for each in needs if type in each.clients]
     has_own_check = any(each.any_workload for each in needs)
     if not reading and not has_own_check:
-        return "no check judges the data"
-    if not _has_taken_data(run):
-        return ""
-    if not reading:
-        return "no built-in check judges the data"
-    seeing = [each for each in reading if each.sees_losses]
-    if type == "register" and _is_overwritten_unread(run, workload):
-        seeing = [each for each in seeing if each.stake == "writes"]
-    return "" if seeing or has_own_check else _BLIND
+        return "data-unjudged"
+    sees_losses = has_own_check or any(each.sees_losses for each in reading)
+    return "losses-unjudged" if _has_taken_data(run) and not sees_losses else ""
 
 
 def _could_replicas_lag(run: Run, applications: Sequence[Application]) -> bool:
@@ -62,13 +55,3 @@ def _misses_stale_reads(type: str, needs: Sequence[Needs]) -> bool:
 
 def _has_taken_data(run: Run) -> bool:
     return any(fault.did("wiped", "damaged") or any(v.bytes for v in fault.losses or ()) for fault in run.strikes)
-
-
-def _is_overwritten_unread(run: Run, workload: str) -> bool:
-    """Returns whether each register was written again after the last fault before any client had read it."""
-    since = max(fault.since for fault in run.strikes)
-    first: dict[str, str] = {}
-    for o in run.operations:
-        if o.workload == workload and o.outcome == "ok" and o.start > since:
-            first.setdefault(o.key, o.kind)
-    return set(first.values()) == {"write"}

@@ -45,6 +45,21 @@ EffectKind = Literal[
 ]
 """The `kind` of an effect, as `run.json` stores it."""
 
+Manner = Literal[
+    # links
+    "default sides",
+    "around the leader",
+    "ring",
+    "bridge",
+    "by kind of message",
+    # pods
+    "without grace",
+    # power cuts
+    "tearing",
+    "in the order of ext4",
+]
+"""How an effect came about. A partition has "default sides" if its entry has a shape, and names nothing to divide."""
+
 HARMLESS: tuple[EffectKind, ...] = ("started", "recorded")
 NOT_RUNNING: tuple[EffectKind, ...] = ("ended", "stopped", "removed")
 ON_LINKS: tuple[EffectKind, ...] = ("cut", "slowed", "lossy", "disturbed")
@@ -70,6 +85,9 @@ class Effect:
     until: float
     receivers: Names = ()
     lingers: bool = False
+    manners: tuple[Manner, ...] = ()
+    rate: float = 1.0
+    """How fast a clock ran that was moved."""
 
     def to_data(self) -> dict[str, Any]:
         return asdict(self) | {"until": None if self.until == math.inf else self.until}

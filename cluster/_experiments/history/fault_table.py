@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import permutations
 
-from cluster._experiments.history.effects import Direction, Effect, EffectKind
+from cluster._experiments.history.effects import Direction, Effect, EffectKind, Manner
 from cluster._experiments.history.fault_record import FaultRecord
 from cluster._world.faults import POD
 
@@ -40,7 +40,22 @@ class Nature:
 
 def _effect(fault: FaultRecord, kind: EffectKind, *, lingers: bool = False) -> Effect:
     until = math.inf if fault.until is None else fault.until
-    return Effect(kind, fault.targets, fault.since, until, lingers=lingers)
+    return Effect(kind, fault.targets, fault.since, until, lingers=lingers, manners=_manners(fault.args))
+
+
+def _manners(args: Mapping[str, object]) -> tuple[Manner, ...]:
+    shape = args.get("shape")
+    applies: Mapping[Manner, object] = {
+        "default sides": shape and not args.get("of"),
+        "around the leader": shape == "minority-with-leader",
+        "ring": shape == "majorities-ring",
+        "bridge": shape == "bridge",
+        "by kind of message": args.get("kinds"),
+        "without grace": args.get("grace") == 0,
+        "tearing": args.get("unsynced", "lost") not in ("lost", "kept"),
+        "in the order of ext4": args.get("order") == "ext4",
+    }
+    return tuple(manner for manner in applies if applies[manner])
 
 
 def _just(kind: EffectKind, *, lingers: bool = False) -> Effects:
@@ -139,6 +154,10 @@ def _crash_point(fault: FaultRecord) -> Iterator[Effect]:
     if fault.losses is not None:  # or else it was never reached
         yield from _power_off(fault)
         yield _effect(fault, "cut at a call", lingers=True)
+
+
+def _drift(fault: FaultRecord) -> Iterable[Effect]:
+    return [replace(_effect(fault, "clock moved"), rate=float(fault.args.get("rate", 1.0)))]
 
 
 def _leave(fault: FaultRecord) -> Iterator[Effect]:
@@ -253,7 +272,7 @@ NATURES: Mapping[str, Nature] = {
     "drain": Nature("machine", _drain),
     "evict": Nature("machine", _evict),
     "clockJump": Nature("clock", _just("clock moved"), "had a wrong clock"),
-    "clockDrift": Nature("clock", _just("clock moved"), "had a drifting clock"),
+    "clockDrift": Nature("clock", _drift, "had a drifting clock"),
     "clockStrobe": Nature("clock", _just("clock moved")),
     "disk": Nature("disk", _disk, "had a faulty disk", "sync"),
     "loseUnsynced": Nature("disk", _lose_unsynced, counts="sync"),

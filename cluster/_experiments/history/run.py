@@ -15,7 +15,7 @@ from typing import Any, Literal
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.spool import Spooling
-from cluster._experiments.history.effects import Effect, EffectKind
+from cluster._experiments.history.effects import Effect, EffectKind, Manner
 from cluster._experiments.history.fault_record import Eviction as Eviction
 from cluster._experiments.history.fault_record import FaultRecord
 from cluster._experiments.history.fault_record import LinkCount as LinkCount
@@ -133,6 +133,10 @@ class InjectedFault(FaultRecord):
     def did(self, *kinds: EffectKind) -> bool:
         """Returns whether it has an effect of one of these kinds."""
         return bool(self.effects_of(*kinds))
+
+    def was(self, manner: Manner) -> bool:
+        """Returns whether one of its effects came about in this manner."""
+        return any(manner in effect.manners for effect in self.effects)
 
     @property
     def is_one_way(self) -> bool:

@@ -1,9 +1,9 @@
-"""A run and its verdict in a few lines, for the terminal."""
+"""A run and its verdict in detail, for the terminal."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.documents import remedies
@@ -28,15 +28,14 @@ from cluster._experiments.report.page import downgrade_incomplete
 from cluster._experiments.report.verdict import (
     at_risk,
     could_not_start,
-    limits,
     outcome_word,
+    painted,
     reason,
     runtime_text,
     tag,
 )
 from cluster._world.journal import JOURNAL_SPOOLING
 
-_COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 SENTENCES = 4
 """Most sentences shown for one check; the report has all."""
 _GROUPS = 8
@@ -50,17 +49,13 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     """The text, without a line break at its end. The verdict is first, the command that repeats the run last."""
     verdict = downgrade_incomplete(run, verdict)
     meta = run.meta
-
-    def painted(word: str, text: str) -> str:
-        return f"\x1b[1;{_COLOURS[word]}m{text}\x1b[0m" if colour else text
-
-    word = painted(verdict.outcome, outcome_word(verdict).upper())
+    word = painted(verdict.outcome, outcome_word(verdict).upper(), colour)
     engine = "" if verdict.about == "application" else f"engine {meta.engine}, "  # it is that of Capstan's store
     network = "" if meta.pod_network == LOOPBACK else f"pod network {meta.pod_network}, "
     head = [f"{meta.world}, seed {meta.seed}, {engine}{network}{meta.seconds:.1f} s, {len(run.records):,} records"]
     if verdict.risk and verdict.outcome == "holds":
-        head.insert(0, f"at risk: {at_risk(verdict.risk)}")
-    head[:0] = _hints(run, verdict)
+        head.insert(0, at_risk(verdict.risk))
+    head[:0] = [*_hints(run, verdict), *(f"not tested: {gap} [{gap.key}]" for gap in verdict.gaps)]
     if meta.programs:
         lease = max(
             (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0
@@ -74,12 +69,12 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
         head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
     # That a check is unknown says nothing new about a run that could not start.
     results = [r for r in verdict.results if r.finding.outcome != "unknown" or not could_not_start(verdict)]
-    checks = _checks(results, painted)
+    checks = _checks(results, colour)
     rest = [*_faults(run), *_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict, with_mistakes=False)
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
-    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}{limits(verdict)}")
+    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}{tag(verdict.subject)}")
     text = "\n".join([first, *map(printable, head), *checks, *map(printable, rest)])
     return _each_error_once(text, run)
 
@@ -111,13 +106,13 @@ def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
     return [f"  {m.time:.1f} s  {m.outcome}: {m.text}{tag(subject)}" for m, subject in failed]
 
 
-def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -> list[str]:
+def _checks(judged: Sequence[CheckResult], colour: bool) -> list[str]:
     width = max((len(j.finding.check) for j in judged), default=0)
     lines = []
     for j in judged:
         finding = j.finding
         expected = "" if j.as_expected and j.expected == "ok" else f" (expected: {j.expected})"
-        word = painted(finding.outcome, f"{finding.outcome:<8}")
+        word = painted(finding.outcome, f"{finding.outcome:<8}", colour)
         seen = f" (up to revision {finding.revision})" if finding.revision else ""
         lines.append(f"  {word}  " + printable(f"{finding.check:<{width}}  {finding.sentence}{seen}{expected}"))
         if not j.as_expected:

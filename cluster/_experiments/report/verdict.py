@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from dataclasses import fields as fields_of
 from pathlib import Path
@@ -14,6 +14,7 @@ from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Risk, Verdict
 from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun
+from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.power import VolumeLoss
 
@@ -21,6 +22,7 @@ FORMAT = 1
 OUTCOMES = ("holds", "violated", "unknown")
 CHECK_OUTCOMES = ("ok", "violated", "unknown")
 
+_COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
 _SUBJECT = ("subject", "about", "missing", "stand_in")
 _JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
@@ -34,6 +36,7 @@ _VERDICT = (
     "runtime",
     "caveats",
     "untested",
+    "gaps",
     "losses",
     "controls",
     "risk",
@@ -47,14 +50,15 @@ _WITHOUT_CONTAINERS = (
 def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
     "runtime" if real pods ran, and "caveats" if something stood in for the real thing. The verdict and each check have
-    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", "losses" and "risk", unless
-    these are empty.
+    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", "gaps", "losses" and "risk",
+    unless these are empty.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     optional: dict[str, Any]
     optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
     optional["controls"] = [plain(asdict(result)) for result in verdict.controls]
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
+    optional["gaps"] = list(map(asdict, verdict.gaps))
     optional["risk"] = verdict.risk and asdict(verdict.risk)
     return {
         "format": FORMAT,
@@ -99,63 +103,31 @@ def limits(verdict: Verdict) -> str:
     return tag(verdict.subject) + (f"; not tested: {'; '.join(verdict.untested)}" if verdict.untested else "")
 
 
+def painted(outcome: str, text: str, colour: bool) -> str:
+    return f"\x1b[1;{_COLOURS[outcome]}m{text}\x1b[0m" if colour else text
+
+
 def at_risk(risk: Risk | None) -> str:
-    """Returns what was at risk as one line, or "" for None."""
+    """Returns a sentence for each of the main counts of what the faults could have harmed, or "" for None."""
     if risk is None:
         return ""
-    stakes = f"{counted(risk.operations, 'operation')} during or after the faults"
-    if risk.writes is not None:
-        stakes = f"{counted(risk.writes, 'acknowledged write')}, and {stakes}"
-    parts = [stakes]
-    if risk.clients == 1:
-        parts.append("there was one client, so no operations overlapped")
-    if risk.pods_read is not None:
-        of = f" of {risk.pods}" if risk.pods and risk.pods > risk.pods_read else ""
-        doubt = ", and it is not known which of them served the reads" if risk.clients and risk.pods_read > 1 else ""
-        parts.append(f"the clients reached {counted(risk.pods_read, 'pod')}{of}{doubt}")
-    served = {
-        "clients": risk.struck_serving_clients,
-        "peers": risk.struck_serving_peers,
-        "no client or peer": risk.struck_idle,
-    }
-    if struck := [f"{counted(count, 'pod')} that served {users}" for users, count in served.items() if count]:
-        spared = f", and spared {risk.spared_serving} that served too" if risk.spared_serving else ""
-        parts.append(f"the faults struck {' and '.join(struck)}{spared}")
-    return "; ".join([*parts, *_of_faults(risk), *_of_power_cuts(risk)])
+    sentences = (
+        ("The clients made {} during or after the faults.", risk.operations, "operation"),
+        ("{} had been acknowledged when the last fault ended.", risk.writes, "write"),
+        ("The clients reached {}.", risk.pods_read, "pod"),
+        ("The faults struck {} that served clients.", risk.struck_serving_clients, "pod"),
+        ("The program recovered from {}.", risk.states, "crash state"),
+        ("The simulator started {} without a readiness probe.", risk.simulated_starts, "pod"),
+    )
+    known = [text.format(counted(count, noun)) for text, count, noun in sentences if count is not None]
+    return " ".join([*known, unsynced_data(risk)]).rstrip()
 
 
-def _of_faults(risk: Risk) -> Iterator[str]:
-    has_replicas = (risk.pods or 0) > 1
-    if risk.longest_fault_ms:
-        doubt = ", so what follows a longer timeout may not show" if has_replicas else ""
-        yield f"the longest fault lasted {risk.longest_fault_ms / 1000:.1f} s{doubt}"
-    if has_replicas and risk.writes_during == 0:
-        yield "no write succeeded during a fault, so a replica that falls behind may not show"
-    if risk.writes is not None and risk.ended_pods == 0 and not risk.states:
-        yield "no fault ended a pod, so data that is only in memory may not show"
-    if risk.writes is not None and risk.ended_pods and risk.unwiped_pods:
-        unwiped = counted(risk.unwiped_pods, "pod")
-        yield f"the volumes of {unwiped} were never wiped, so a write that has no copy elsewhere may not show"
-    if has_replicas and risk.overlapping_faults == 0:
-        yield "no two faults were in force at once"
-    if risk.simulated_starts:
-        started = counted(risk.simulated_starts, "pod")
-        yield f"{started} without a readiness probe started, in no simulated time unless `startup` is set"
-
-
-def _of_power_cuts(risk: Risk) -> Iterator[str]:
-    if risk.states:
-        yield f"{counted(risk.states, 'state')} of a power cut were tried"
-    if risk.recorded_removals == 0:
-        yield "no file was renamed or removed during the record, so a compaction may not have been tried"
-    if risk.tearing_faults == 0 and not risk.states:
-        yield "power cuts met single moments and tore no write, while a `record` of crash states tries many"
-    if risk.ext4_cuts:
-        yield "with `order: ext4` a missing sync of a folder may not show"
+def unsynced_data(risk: Risk) -> str:
     if risk.unsynced_bytes is not None:
-        yield f"power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}"
-    elif risk.writes is not None and risk.pods_read is not None and not risk.states:
-        yield "no power cut took unsynced data, so a missing fsync would not show"
+        return f"Power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}."
+    wrote_to_pods = risk.writes is not None and risk.pods_read is not None
+    return "No power cut tested the syncs." if wrote_to_pods and not risk.states else ""
 
 
 def headline(verdict: Verdict) -> str:
@@ -227,6 +199,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
         subject["missing"] = "start"  # earlier releases said it only in words
     more = {"untested": untested, "losses": _read_losses(fields.get("losses") or (), place), **subject}
     more["controls"] = _read_controls(fields.get("controls") or (), f"{place}: controls")
+    more["gaps"] = _read_gaps(fields.get("gaps") or (), place)
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
     return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
 
@@ -252,6 +225,13 @@ def _read_controls(rows: Any, place: str) -> tuple[ControlResult, ...]:
     except (AttributeError, KeyError, TypeError):
         raise UsageError("this is not a list of checks with their control runs", place=place) from None
     return tuple(results)
+
+
+def _read_gaps(rows: Any, place: str) -> tuple[Gap, ...]:
+    try:
+        return tuple(gap(str(row["key"]), **row["facts"]) for row in rows)
+    except (KeyError, TypeError):
+        raise UsageError("gaps is not a list of keys with their facts", place=f"{place}: gaps") from None
 
 
 def _read_losses(rows: Any, place: str) -> tuple[tuple[str, VolumeLoss], ...]:

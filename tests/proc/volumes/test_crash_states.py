@@ -99,7 +99,7 @@ def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tm
     assert "pods:a=db" in replay.read_text()
     assert "no longer starts" in shell.run("run", "sent/replay.yaml", "--no-report", status=1)
     replay.write_text(replay.read_text().replace('sys.exit("error: the header counts', 'print("', 1))
-    assert "recovered from the bundle's state" in shell.run("run", "sent/replay.yaml", "--no-report")
+    assert "recovered from the bundle's state" in shell.run("run", "sent/replay.yaml", "--no-report", "--details")
 
 
 @pytest.mark.soak

@@ -33,4 +33,4 @@ def test_a_power_cut_loses_what_was_not_synced(tmp_path):
 
 
 def test_nothing_is_lost_if_every_write_is_synced(tmp_path):
-    assert "HOLDS  power: set: " in play(tmp_path, "always", status=0)
+    assert "HOLDS  power [application " in play(tmp_path, "always", status=0)

@@ -1,6 +1,6 @@
 """Decides whether the verdict of a mutant may stand.
 
-A mutant is refused, unknown or violated, or it holds and its first line says what was not tested. It may hold without
+A mutant is refused, unknown or violated, or it holds and its short form says what was not tested. It may hold without
 that only if it is another fair experiment. That is read from the run's records and from what the tests know about their
 application, without the checkers' own idea of an application or of a touch.
 """
@@ -8,6 +8,7 @@ application, without the checkers' own idea of an application or of a touch.
 import math
 
 from cluster._experiments.report.summary import summary
+from tests.cluster.experiments.report.test_brief import checked_brief
 from tests.scenarios.mutants.experiments import OWN_PODS
 
 OF_ANSWERS = {"availability", "latency", "linearizable", "lost-writes", "set", "replicas-agree"}
@@ -30,14 +31,14 @@ def assert_same(verdict, original):
 def assert_no_false_green(run, verdict):
     if verdict.outcome != "holds":
         return
-    first_line, second_line, *_ = summary(run, verdict).splitlines()
-    if verdict.untested:
-        assert f"not tested: {'; '.join(verdict.untested)}" in first_line
+    shown = checked_brief(run, verdict)
+    if verdict.gaps:
+        assert f"Not tested: {verdict.gaps[0]}." in shown
     else:
-        assert not (why := why_unfair(run, verdict)), f"{why}, and yet: {first_line}"
-        assert second_line.startswith("at risk: ")
+        assert not (why := why_unfair(run, verdict)), f"{why}, and yet: {shown}"
+        assert verdict.risk
         if run.meta.own_clients and not any(loss.bytes for fault in run.strikes for loss in fault.losses or ()):
-            assert second_line.endswith(("a missing fsync would not show", "took 0 unsynced bytes"))
+            assert "No power cut tested the syncs." in shown or "took 0 unsynced bytes" in shown
 
 
 def why_unfair(run, verdict):

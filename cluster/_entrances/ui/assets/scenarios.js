@@ -65,7 +65,7 @@ const WHEN = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: 
 const Result = ({ run }) => html`
   <p class="outcome">${sign(TONES[run.outcome] || "unknown")} <b>${run.outcome}</b> ${run.reason}</p>
   ${run.survival && html`<${Survival} ...${run.survival} />`}
-  ${run.atRisk && html`<p class="side">At risk: ${run.atRisk}.</p>`}
+  ${run.atRisk && html`<p class="side">${run.atRisk}</p>`}
   ${run.untested?.length > 0 && html`<p class="side tone-unknown">Not tested: ${run.untested.join("; ")}.</p>`}
   ${run.checks?.length > 0 && html`<ul class="list results">${run.checks.map(checkRow)}</ul>`}${run.caveats?.map(empty)}
   <div class="row">${run.outcome === "running" && stopButton(run)}

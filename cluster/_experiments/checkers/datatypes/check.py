@@ -14,6 +14,7 @@ from cluster._experiments.checkers.datatypes.queues import judge_queues
 from cluster._experiments.checkers.datatypes.sets import judge_sets
 from cluster._experiments.checkers.datatypes.tally import Tally, full_finding
 from cluster._experiments.checkers.datatypes.tokens import judge_tokens
+from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.datatypes import KINDS_OF, first_misfit, operations_on
@@ -30,13 +31,12 @@ def _operations(run: Run, datatype: str) -> Sequence[Operation]:
     return operations_on(datatype, run.operations)
 
 
-def _forgiven(name: str, tally: Tally) -> Iterator[str]:
-    """Yields a clause for each kind of anomaly that was seen, and that an option lets pass."""
+def _forgiven(name: str, tally: Tally) -> Iterator[Gap]:
+    """Yields a gap for each kind of anomaly that was seen, and that an option lets pass."""
     if "stale" in tally.allowed and (count := tally.counts["stale"]):
-        stale = counted(count, "element")
-        yield f"later reads lacked {stale}, and `{name}` allows such stale reads without `linearizable: true`"
+        yield gap("stale-reads-allowed", check=name, elements=counted(count, "element"))
     if "duplicated" in tally.allowed and (count := tally.counts["duplicated"]):
-        yield f"`{name}` saw {counted(count, 'duplicate')}, and allows that without `duplicates: false`"
+        yield gap("duplicates-allowed", check=name, duplicates=counted(count, "duplicate"))
 
 
 def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **declared: Option) -> dict[str, Check]:
@@ -49,7 +49,7 @@ def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **d
             return Finding(name, "unknown", f"{place}: {misfit.sentence()}", missing="client")
         tally = decide(operations, **{option: options[option] for option in declared})
         tally.left_out["operations on other data"] += len(run.operations) - len(operations)
-        return replace(full_finding(name, tally, run.operations), untested=tuple(_forgiven(name, tally)))
+        return replace(full_finding(name, tally, run.operations), gaps=tuple(_forgiven(name, tally)))
 
     needs = Needs(clients=(datatype,), stake="writes" if datatype in _KEEPING else "operations")
     needs = replace(needs, sees_losses=datatype != "bank")  # a transfer that is lost whole leaves the total as it was

@@ -35,9 +35,7 @@ class ManagerTimers:
         timing = timing_of(run)
         windows = [(effect.since - slack, _overcome_at(effect, timing)) for _, effect in effects]
         self._disturbed = [_ALWAYS] if run.meta.left_in_force else merge_windows(windows)
-        self._clock_rates = [
-            (effect, float(fault.args.get("rate", 1.0))) for fault, effect in effects if effect.kind == "clock moved"
-        ]
+        self._clock_rates = [(effect, effect.rate) for _, effect in effects if effect.kind == "clock moved"]
 
     def is_disturbed(self, time: float) -> bool:
         """Returns whether a fault may have kept the manager from reading or writing at this time."""

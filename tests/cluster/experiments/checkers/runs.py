@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.checker import Finding, Verdict
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.history.record import NEVER, Kind, Operation, Outcome
 from cluster._experiments.history.run import InjectedFault, Meta, ObjectEvent, Run, StoreWatchEvent
@@ -97,3 +97,7 @@ def pod(name: str, revision: int, node: str = "", uid: str = "", **meta: Any) ->
     return obj(
         "Pod", name, revision, meta={"uid": uid or f"uid-{name}", **meta}, spec={"nodeName": node} if node else {}
     )
+
+
+def gap_keys(verdict: Verdict) -> tuple[str, ...]:
+    return tuple(gap.key for gap in verdict.gaps)

@@ -7,7 +7,6 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Risk
-from cluster._experiments.checkers.narrow_workloads import narrowings
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.history.effects import Absence
 from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
@@ -16,7 +15,7 @@ from cluster._experiments.report.page import render_report
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import at_risk, from_data, to_data
 from cluster._world.power import VolumeLoss
-from tests.cluster.experiments.checkers.runs import op, read, run, seen, strike, write
+from tests.cluster.experiments.checkers.runs import gap_keys, op, read, run, seen, strike, write
 from tests.cluster.experiments.checkers.test_subjects import CLAIM, pod
 
 OWN = {"workload": "db"}
@@ -74,7 +73,7 @@ def test_no_check_is_ok_if_all_pods_ended_before_the_first_write(check):
     assert (early.outcome, early.missing, early.risk) == ("unknown", "risk", None)
     assert "put `await: operations of db ok >= 100` before it" in early.reason
     late = judge(check, on("kill", 8, "db-0", "db-1"), contacts=BOTH)
-    assert (late.outcome, late.untested, late.risk.writes) == ("holds", (), 1)
+    assert (late.outcome, gap_keys(late), late.risk.writes) == ("holds", (), 1)
 
 
 @pytest.mark.parametrize("check", TYPES)
@@ -125,14 +124,12 @@ def test_a_partition_strikes_the_pods_whose_connections_it_has_hit():
 def test_an_idle_fault_is_named_beside_one_that_risked_something():
     idle, real = on("pause", 8, "db-2"), on("kill", 8, "db-0")
     verdict = judge("set", idle, real)
-    assert (verdict.outcome, verdict.untested) == (
+    assert (verdict.outcome, gap_keys(verdict)) == (
         "holds",
-        ("`pause it` struck only pods that served no client or peer",),
+        ("fault-on-idle-pods",),
     )
-    assert "the faults struck 1 pod that served clients and 1 pod that served no client or peer" in summary(
-        database("set"), verdict
-    )
-    assert judge("set", replace(idle, may_miss=True), real).untested == ()
+    assert (verdict.risk.struck_serving_clients, verdict.risk.struck_idle) == (1, 1)
+    assert gap_keys(judge("set", replace(idle, may_miss=True), real)) == ()
 
 
 def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
@@ -151,9 +148,9 @@ def test_a_rollout_risks_the_writes_before_the_last_pod_went(gone, outcome):
 
 
 @pytest.mark.parametrize("struck", [(), (strike("kill", 2, 3, "kubelet-0"),)])
-def test_a_run_that_spared_the_pods_holds_and_says_so_in_its_first_line(struck):
+def test_a_run_that_spared_the_pods_holds_and_says_so(struck):
     verdict = judge("set", *struck)
-    assert (verdict.outcome, len(verdict.untested), verdict.risk) == ("holds", 1, None)
+    assert (verdict.outcome, len(gap_keys(verdict)), verdict.risk) == ("holds", 1, None)
 
 
 IN_POD = Contact("", "db", "", "default/tools-0", "", 1, 18)
@@ -176,7 +173,7 @@ def test_replicas_agree_only_if_the_final_reads_reached_two_pods(contacts, are_t
     assert (verdict.outcome, verdict.missing) == (("holds", "") if are_two else ("unknown", "risk"))
     verdict = judge("replicas-agree", on("kill", 8, "db-0"), contacts=contacts, options={"pods": 1})
     assert verdict.outcome == "holds"
-    assert verdict.untested == (() if are_two else ("the final reads reached only pod db-0",))
+    assert gap_keys(verdict) == (() if are_two else ("one-replica-read",))
 
 
 def test_a_machine_that_kept_what_was_not_synced_has_not_tested_syncs():
@@ -184,33 +181,29 @@ def test_a_machine_that_kept_what_was_not_synced_has_not_tested_syncs():
     for kept in (reboot, power_cut(unsynced="kept", spared="untracked")):
         verdict = judge("set", kept)
         assert (verdict.outcome, verdict.risk.unsynced_bytes) == ("holds", None)
-        assert verdict.untested == (f"`{kept.name}` kept what was not synced, which a plain `poweroff` would lose",)
-        assert judge("set", kept, power_cut(10, bytes=1)).untested == ()
+        assert gap_keys(verdict) == ("unsynced-kept",)
+        assert gap_keys(judge("set", kept, power_cut(10, bytes=1))) == ()
 
 
 @pytest.mark.parametrize("way", ["wipe", "flip"])
 def test_harm_to_files_is_tested_only_by_a_restart(way):
     harm = on("disk", 8, "db-0", args={"way": way}, healed_at_once=True)
-    assert judge("set", harm).untested == ("no restart followed `disk it`, so the answers may have come from memory",)
-    assert judge("set", harm, on("restart", 10, "db-0")).untested == ()
-    assert judge("set", on("restart", 8, "db-0", args={"disk": "wipe"})).untested == ()
+    assert gap_keys(judge("set", harm)) == ("no-restart",)
+    assert gap_keys(judge("set", harm, on("restart", 10, "db-0"))) == ()
+    assert gap_keys(judge("set", on("restart", 8, "db-0", args={"disk": "wipe"}))) == ()
 
 
 def test_every_form_of_a_verdict_says_what_was_at_risk():
     case = database("set", power_cut(bytes=40))
     verdict = evaluate(case, [ManualCheckRequest("set")])
     line = (
-        "1 acknowledged write, and 3 operations during or after the faults; "
-        "there was one client, so no operations overlapped; the clients reached 1 pod of 3; "
-        "the faults struck 1 pod that served clients; "
-        "the longest fault lasted 1.0 s, so what follows a longer timeout may not show; "
-        "no write succeeded during a fault, so a replica that falls behind may not show; "
-        "power cuts met single moments and tore no write, while a `record` of crash states tries many; "
-        "power cuts took 40 unsynced bytes"
+        "The clients made 3 operations during or after the faults. "
+        "1 write had been acknowledged when the last fault ended. The clients reached 1 pod. "
+        "The faults struck 1 pod that served clients. Power cuts took 40 unsynced bytes."
     )
-    assert summary(case, verdict).splitlines()[1] == f"at risk: {line}"
+    assert summary(case, verdict).splitlines()[1] == line
     assert line in junit(case, verdict)
-    assert f"At risk: {line}" in render_report(case, verdict)
+    assert line in render_report(case, verdict)
     of_faults = {"longest_fault_ms": 1000, "writes_during": 0, "ended_pods": 1, "tearing_faults": 0}
     assert verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 3, 0, 1, **of_faults)
     assert from_data(json.loads(json.dumps(to_data(verdict)))).risk == verdict.risk
@@ -232,10 +225,6 @@ def test_the_rule_is_the_same_for_the_store(since, outcomes):
     assert verdict.risk == (Risk(1, 1) if since == 8 else None)
 
 
-def synced(time):
-    return {"moments": [TimelineEvent(time, "all volumes are synced", "f:1", role="sync")]}
-
-
 def with_sidecar():
     both = pod("db-0", "worker-0", "db", **CLAIM)
     both["spec"]["containers"] = [{"name": "logs", "image": "x"}, {"name": "db", "image": "x", "ports": [{}]}]
@@ -253,50 +242,27 @@ def cutting(source):
 
 
 @pytest.mark.parametrize(
-    ("fault", "parts", "clause"),
+    ("fault", "parts", "key"),
     [
-        (power_cut(), synced(7), "`sync` had made every write durable before `poweroff it`"),
-        (power_cut(bytes=1), synced(4), ""),
-        (killing("logs"), with_sidecar(), "`it` left the container db alone"),
+        (killing("logs"), with_sidecar(), "only-sidecar-hit"),
         (killing("db"), with_sidecar(), ""),
-        (cutting("worker-0"), {}, "`it` hit no connection of a client or a pod"),
+        (cutting("worker-0"), {}, "only-probes-hit"),
         (cutting("outside"), {}, ""),
-        (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no restart followed `it`"),
+        (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no-restart"),
         (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
-        (on("clockJump", 8, "db-0", args={"by": 3600.0}), {}, "the clocks only jumped forward"),
-        (on("clockJump", 8, "db-0", args={"by": -2.0}), {}, ""),
-        (on("delete", 8, "db-0", name="it"), {}, "no pod crashed, since `it`"),
+        (on("delete", 8, "db-0", name="it"), {}, "no-crash"),
         (on("delete", 8, "db-0", name="it", args={"grace": 0}), {}, ""),
         (
             power_cut(bytes=1),
             {"moments": [TimelineEvent(3, "", "a.yaml:9", role="left out")]},
-            "chance left out",
+            "fault-left-out",
         ),
     ],
 )
-def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, clause):
+def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, key):
     verdict = judge("set", fault, **parts)
     assert verdict.outcome == "holds"
-    assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
-
-
-@pytest.mark.parametrize(("cut_at", "is_named"), [(8.5, False), (10, True)])
-def test_a_failed_sync_is_tested_only_by_a_cut_while_syncs_fail(cut_at, is_named):
-    failing = on("disk", 8, "db-0", name="it", args={"way": "sync-error"})
-    untested = judge("set", failing, power_cut(cut_at, bytes=1)).untested
-    assert [each.startswith("`it` ended before the power cut") for each in untested] == [True] * is_named
-
-
-@pytest.mark.parametrize(("volume", "spared"), [("", ""), ("/data", "/wal"), ("wal", "/copy, /data")])
-def test_a_fault_of_one_volume_names_the_others(volume, spared):
-    db = pod("db-0", "worker-0", "db")
-    db["spec"]["volumes"] = [*({"name": name, "emptyDir": {}} for name in ("data", "wal")), {"name": "c", "secret": {}}]
-    paths = {"/data": "data", "/copy": "data", "/wal": "wal", "/config": "c"}
-    mounts = [{"name": name, "mountPath": path} for path, name in paths.items()]
-    db["spec"]["containers"] = [{"name": "db", "image": "x", "volumeMounts": mounts}]
-    wipe = on("disk", 8, "db-0", name="it", args={"way": "wipe", "volume": volume})
-    verdict = judge("set", wipe, on("kill", 10, "db-0"), events=[seen(0, "ADDED", db)])
-    assert verdict.untested == ((f"`it` left the files in {spared} alone",) if spared else ())
+    assert gap_keys(verdict) == ((key,) if key else ())
 
 
 @pytest.mark.parametrize(
@@ -312,8 +278,8 @@ def test_a_fault_of_one_volume_names_the_others(volume, spared):
 def test_a_cut_between_pods_says_if_no_client_could_ask_behind_it(senders, is_named):
     links = [tuple(LinkCount(name, "tcp:pod/default/db-0", 1, 0) for name in names) for names in senders]
     cuts = [on("isolate", 8 + 2 * n, "db-0", name="it", links=each) for n, each in enumerate(links)]
-    untested = judge("set", *cuts, contacts=(*BOTH, asks("tools-0"))).untested
-    assert [each.startswith("`it` cut off the clients too") for each in untested] == [True] * is_named
+    untested = gap_keys(judge("set", *cuts, contacts=(*BOTH, asks("tools-0"))))
+    assert untested == (("clients-cut-off-too",) if is_named else ())
 
 
 @pytest.mark.parametrize(("found", "is_named"), [((), True), ((1,), False)])
@@ -323,7 +289,7 @@ def test_a_set_says_that_it_has_let_stale_reads_pass(found, is_named):
         replace(case, operations=(*case.operations, read(found, 9, 10, **OWN))), [ManualCheckRequest("set")]
     )
     assert verdict.outcome == "holds"
-    assert [each.startswith("later reads lacked 1 element") for each in verdict.untested] == [True] * is_named
+    assert gap_keys(verdict) == (("stale-reads-allowed",) if is_named else ())
 
 
 def test_a_queue_says_that_it_has_let_duplicates_pass():
@@ -331,35 +297,35 @@ def test_a_queue_says_that_it_has_let_duplicates_pass():
     case = replace(case, operations=(*case.operations, op("dequeue", None, 13, 14, 1, **OWN)))
     verdict = evaluate(case, [ManualCheckRequest("queue")])
     assert verdict.outcome == "holds"
-    assert verdict.untested == ("`queue` saw 1 duplicate, and allows that without `duplicates: false`",)
+    assert gap_keys(verdict) == ("duplicates-allowed",)
 
 
-@pytest.mark.parametrize(("wiped", "left"), [((), "2 pods"), (("db-1",), "1 pod"), (("db-0", "db-1"), "")])
-def test_the_line_of_risks_counts_the_replicas_that_kept_their_data(wiped, left):
+@pytest.mark.parametrize(("wiped", "left"), [((), 2), (("db-1",), 1), (("db-0", "db-1"), 0)])
+def test_the_risk_counts_the_replicas_that_kept_their_data(wiped, left):
     wipes = [on("restart", 10, name, args={"disk": "wipe"}) for name in wiped]
-    line = at_risk(judge("set", on("kill", 8, "db-0"), *wipes, contacts=BOTH).risk)
-    assert (f"the volumes of {left} were never wiped" in line) == bool(left)
+    risk = judge("set", on("kill", 8, "db-0"), *wipes, contacts=BOTH).risk
+    assert risk.unwiped_pods == left
 
 
 @pytest.mark.parametrize(("times", "is_named"), [((8,), False), ((8, 8.5), False), ((8, 10), True)])
-def test_the_line_of_risks_says_if_the_faults_only_followed_each_other(times, is_named):
+def test_the_risk_says_if_the_faults_only_followed_each_other(times, is_named):
     faults = [on("pause", since, f"db-{n}") for n, since in enumerate(times)]
-    assert ("no two faults were in force at once" in at_risk(judge("set", *faults, contacts=BOTH).risk)) == is_named
+    assert (judge("set", *faults, contacts=BOTH).risk.overlapping_faults == 0) == is_named
 
 
 @pytest.mark.parametrize(
     ("unsynced", "taken", "is_named"), [("lost", 9, True), ("prefix", 0, True), ("prefix", 9, False)]
 )
-def test_the_line_of_risks_says_if_no_write_was_torn(unsynced, taken, is_named):
-    line = at_risk(judge("set", power_cut(unsynced=unsynced, bytes=taken)).risk)
-    assert ("tore no write" in line) == is_named
+def test_the_risk_says_if_no_write_was_torn(unsynced, taken, is_named):
+    risk = judge("set", power_cut(unsynced=unsynced, bytes=taken)).risk
+    assert (risk.tearing_faults == 0) == is_named
 
 
 @pytest.mark.parametrize(("stored", "is_named"), [({"removals": 0}, True), ({"removals": 2}, False), ({}, False)])
-def test_the_line_of_risks_says_if_a_record_has_met_no_compaction(stored, is_named):
+def test_the_risk_says_if_a_record_has_met_no_compaction(stored, is_named):
     finals = {"crashStates": [{"pod": "default/db-0", "place": "", "states": 5, "findings": [], **stored}]}
-    line = at_risk(judge("set", on("kill", 8, "db-0"), finals=finals).risk)
-    assert ("no file was renamed or removed" in line) == is_named
+    risk = judge("set", on("kill", 8, "db-0"), finals=finals).risk
+    assert (risk.recorded_removals == 0) == is_named
 
 
 def test_a_wipe_does_not_last_until_it_is_undone():
@@ -367,57 +333,30 @@ def test_a_wipe_does_not_last_until_it_is_undone():
     assert judge("set", wipe, on("kill", 10, "db-0")).risk.longest_fault_ms == 1000
 
 
-@pytest.mark.parametrize(
-    ("args", "clause"),
-    [
-        ({"way": "flip", "files": ["*.log"]}, "`it` hit no file but *.log"),
-        ({"way": "full", "files": ["*.log"]}, "`it` hit no file but *.log"),
-        ({"way": "flip"}, ""),
-        ({"way": "sync-error"}, "no power cut followed `it`"),
-    ],
-)
-def test_a_fault_of_a_disk_says_what_it_left_alone(args, clause):
-    verdict = judge("set", on("disk", 8, "db-0", name="it", args=args), on("kill", 10, "db-0"))
-    assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
-
-
-def test_the_line_of_risks_names_what_the_clients_and_the_faults_left_out():
+def test_the_risk_names_what_the_clients_and_the_faults_left_out():
     verdict = judge("set", on("kill", 8, "db-0"), contacts=(asks("db-0"), dials("db-0", "db-1")))
-    line = at_risk(verdict.risk)
-    assert "one client, so no operations overlapped; the clients reached 1 pod of 3" in line
-    assert "and spared 1 that served too; the longest fault lasted 1.0 s, " in line
-    assert line.endswith("no power cut took unsynced data, so a missing fsync would not show")
-    assert "no fault ended a pod" not in line
-    assert "served the reads" not in line
-    line = at_risk(judge("set", on("kill", 8, "db-0"), contacts=BOTH).risk)
-    assert "reached 2 pods of 3, and it is not known which of them served the reads" in line
+    risk = verdict.risk
+    assert (risk.clients, risk.pods_read, risk.pods, risk.spared_serving) == (1, 1, 3, 1)
+    assert (risk.longest_fault_ms, risk.unsynced_bytes, risk.ended_pods) == (1000, None, 1)
+    assert at_risk(risk).endswith("No power cut tested the syncs.")
+    assert judge("set", on("kill", 8, "db-0"), contacts=BOTH).risk.pods_read == 2
 
 
 @pytest.mark.parametrize(("orders", "is_named"), [(["ext4"], True), (["ext4", "posix"], False)])
-def test_the_line_of_risks_says_what_the_order_of_ext4_forgives(orders, is_named):
+def test_the_risk_says_what_the_order_of_ext4_forgives(orders, is_named):
     cuts = [replace(power_cut(8 + 2 * n), args={"unsynced": "lost", "order": each}) for n, each in enumerate(orders)]
-    assert ("a missing sync of a folder may not show" in at_risk(judge("set", *cuts).risk)) == is_named
+    assert bool(judge("set", *cuts).risk.ext4_cuts) == is_named
 
 
-def test_the_line_of_risks_says_what_a_pause_leaves_alone():
-    line = at_risk(judge("set", strike("pause", 4, 7, "pod/default/db-0")).risk)
-    assert ("no fault ended a pod" in line, "no write succeeded during a fault" in line) == (True, False)
+def test_the_risk_says_what_a_pause_leaves_alone():
+    risk = judge("set", strike("pause", 4, 7, "pod/default/db-0")).risk
+    assert (risk.ended_pods, risk.writes_during) == (0, 1)
 
 
 def test_a_replacement_was_not_spared_and_its_simulated_start_is_named():
     events = [seen(0, "ADDED", PODS[0]), seen(9, "ADDED", PODS[1])]
     risk = judge("set", on("kill", 8, "db-0"), contacts=BOTH, events=events).risk
     assert (risk.spared_serving, risk.simulated_starts) == (0, 1)
-    assert "1 pod without a readiness probe started, in no simulated time" in at_risk(risk)
-
-
-@pytest.mark.parametrize(("check", "is_named"), [("linearizable", True), ("lost-writes", False)])
-def test_a_register_that_is_overwritten_unread_shows_no_loss(check, is_named):
-    case = database("register", power_cut(bytes=5))
-    once = write(5, 4, 5, key="once", **OWN), read(5, 16, 17, key="once", **FINAL)
-    operations = (case.operations[0], write(3, 12, 13, **OWN), read(3, 16, 17, **FINAL), *(() if is_named else once))
-    verdict = evaluate(replace(case, operations=operations), [ManualCheckRequest(check)])
-    assert (verdict.outcome, "no check looks for lost writes of db" in verdict.untested) == ("holds", is_named)
 
 
 @pytest.mark.parametrize(("found", "outcome"), [((1,), "ok"), ((1, 9), "violated")])
@@ -431,47 +370,28 @@ def test_phantom_writes_judges_the_lists_of_an_own_client(found, outcome):
 
 
 @pytest.mark.parametrize(
-    ("acknowledged", "more", "clause"),
+    ("acknowledged", "key"),
     [
-        (6.0, {}, "no write was acknowledged in the 2.0 s before a power cut"),
-        (7.9, {}, ""),
-        (7.9, {"args": {"calls": ["sync"]}}, "the power was cut only right after syncs"),
+        (6.0, "quiet-before-cut"),
+        (7.9, ""),
     ],
 )
-def test_a_cut_that_took_nothing_says_if_it_gave_a_late_sync_its_time(acknowledged, more, clause):
-    case = database("set", replace(power_cut(bytes=0), **more))
+def test_a_cut_that_took_nothing_says_if_it_gave_a_late_sync_its_time(acknowledged, key):
+    case = database("set", power_cut(bytes=0))
     case = replace(case, operations=(replace(case.operations[0], end=acknowledged), *case.operations[1:]))
-    untested = evaluate(case, [ManualCheckRequest("set")]).untested
-    assert [each.startswith(clause) for each in untested] == ([True] if clause else [])
-
-
-@pytest.mark.parametrize(
-    ("type", "operation", "clause"),
-    [
-        ("set", op("add", 1, 1, 2, outcome="unknown", **OWN), "most writes of db had an unknown outcome"),
-        ("set", op("add", 1, 1, 2, **OWN), ""),
-        ("append", op("txn", (("r", "k", None),), 1, 2, **OWN), "no transaction of db had two steps"),
-        ("append", op("txn", (("r", "k", None),) * 2, 1, 2, **OWN), ""),
-        ("register", write(1, 1, 2, **OWN), "db made no compare-and-set"),
-        ("register", read(None, 1, 2, **OWN), "only 0 of 30 reads of db found a value"),
-        ("register", op("cas", (1, 2), 1, 2, True, **OWN), ""),
-    ],
-)
-def test_a_workload_says_what_its_operations_leave_out(type, operation, clause):
-    case = database("set")
-    found = list(narrowings(replace(case, meta=replace(case.meta, own_clients={"db": type})), [operation] * 30))
-    assert [each.startswith(clause) for each in found[-1:]] == ([True] if clause else [])
+    untested = gap_keys(evaluate(case, [ManualCheckRequest("set")]))
+    assert untested == ((key,) if key else ())
 
 
 def test_a_fault_that_may_miss_is_named_if_it_has():
     missed = on("poweroff", 9, "db-9", name="it", may_miss=True, proof="nothing to hit")
-    assert judge("set", on("kill", 8, "db-0"), missed).untested == ("`it` hit nothing",)
+    assert gap_keys(judge("set", on("kill", 8, "db-0"), missed)) == ("fault-missed",)
 
 
 def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
     counting = [ManualCheckRequest("availability")]
-    assert "no check judges the data of db" in evaluate(database("set", power_cut()), counting).untested
-    assert evaluate(database("set", power_cut(bytes=5)), [*counting, ManualCheckRequest("set")]).untested == ()
+    assert "data-unjudged" in gap_keys(evaluate(database("set", power_cut()), counting))
+    assert gap_keys(evaluate(database("set", power_cut(bytes=5)), [*counting, ManualCheckRequest("set")])) == ()
 
 
 @pytest.mark.parametrize(
@@ -480,7 +400,7 @@ def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
 def test_a_check_that_cannot_notice_a_loss_does_not_stand_for_one_that_can(check, sees_losses):
     verdict = judge(check, power_cut(bytes=5), contacts=BOTH)
     assert verdict.outcome == "holds"
-    assert verdict.untested == (() if sees_losses else ("no check looks for lost writes of db",))
+    assert gap_keys(verdict) == (() if sees_losses else ("losses-unjudged",))
 
 
 @pytest.mark.parametrize(
@@ -494,7 +414,7 @@ def test_a_check_that_cannot_notice_a_loss_does_not_stand_for_one_that_can(check
 def test_a_verdict_says_if_no_check_judges_the_reads_of_a_replica_that_lagged(action, checks, is_named):
     verdict = evaluate(database("register", on(action, 8, "db-0")), list(map(ManualCheckRequest, checks)))
     assert verdict.outcome == "holds"
-    assert verdict.untested == (("no check looks for stale reads of db",) if is_named else ())
+    assert gap_keys(verdict) == (("stale-reads-unjudged",) if is_named else ())
 
 
 @pytest.mark.parametrize(("since", "is_named"), [(15.5, True), (8, False)])
@@ -503,8 +423,8 @@ def test_a_verdict_that_holds_names_a_client_that_answered_while_no_pod_ran(sinc
     case = database("set", down, events=[seen(0, "ADDED", PODS[0])])
     verdict = evaluate(case, [ManualCheckRequest("set")])
     assert verdict.outcome == "holds"
-    clause = "the client answered `ok` while `it` kept every pod down, so its answers may not be the server's"
-    assert verdict.untested == ((clause,) if is_named else ())
+    key = "answered-while-down"
+    assert gap_keys(verdict) == ((key,) if is_named else ())
 
 
 @pytest.mark.parametrize(("since", "has_hint"), [(15.5, True), (8, False)])
@@ -539,7 +459,7 @@ def test_a_pod_serves_while_its_disk_lies_and_is_down_only_after_the_cut(cut_at,
     lie = strike("loseUnsynced", 4, 18.5, "pod/default/db-0", "worker-0", absences=absences, losses=(), healing=1)
     lie = replace(lie, on_containers=True)
     verdict = judge("set", lie, events=[seen(0, "ADDED", PODS[0])])
-    assert any("kept every pod down" in clause for clause in verdict.untested) == is_named
+    assert ("answered-while-down" in gap_keys(verdict)) == is_named
 
 
 @pytest.mark.parametrize(

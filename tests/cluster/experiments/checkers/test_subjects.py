@@ -14,13 +14,12 @@ from cluster._experiments.report.junit import junit
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import from_data, to_data
 from cluster._world.power import FileLoss, VolumeLoss
-from tests.cluster.experiments.checkers.runs import MACHINES, obj, read, run, seen, strike, write
+from tests.cluster.experiments.checkers.runs import MACHINES, gap_keys, obj, read, run, seen, strike, write
 
 CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]}
 SETTINGS = {"volumes": [{"name": "settings", "configMap": {"name": "settings"}}]}
 AVAILABLE, LINEARIZABLE = ManualCheckRequest("availability", {"atLeast": "99%"}), ManualCheckRequest("linearizable")
-NO_CRASH = "no pod crashed, since `{} it` lets a program save its data first"
-NO_DATA = "no check judges the data of shop"
+NO_DATA = "data-unjudged"
 
 
 def pod(name, node, owner="", namespace="default", placeholder=False, **spec):
@@ -107,10 +106,10 @@ FAULTS = {
     "a dependency": (fault("kill", "pod/default/db-0"), True, "holds", ()),
     "its connection": (cut(("pod/default/web-0", "tcp:pod/default/db-0", 1, 0)), True, "holds", ()),
     "its lookups": (fault("dns", "pod/default/web-0"), True, "holds", ()),
-    "a drain": (fault("drain", "worker-0"), True, "holds", (NO_CRASH.format("drain"),)),
+    "a drain": (fault("drain", "worker-0"), True, "holds", ("no-crash",)),
     "its ConfigMap": (fault("delete", objects=(("ConfigMap", "default/settings"),)), True, "holds", ()),
-    "its kubelet": (fault("kill", "kubelet-0"), True, "holds", ("no pod was touched",)),
-    "the store's leader": (fault("kill", "store-1"), False, "holds", ("no pod was touched",)),
+    "its kubelet": (fault("kill", "kubelet-0"), True, "holds", ("no-pod-touched",)),
+    "the store's leader": (fault("kill", "store-1"), False, "holds", ("no-pod-touched",)),
     "halves of the masters": (replace(HALVES, args={"shape": "halves", "of": ["masters"]}), False, "holds", None),
     "halves by default": (HALVES, False, "unknown", None),
     "another pod": (fault("kill", "pod/other/agent-0"), False, "unknown", None),
@@ -128,28 +127,28 @@ def test_an_ok_needs_a_fault_that_touched_the_application_or_named_the_control_p
     verdict = evaluate(case, [AVAILABLE, LINEARIZABLE])
     assert faults_touching(case, application_of(case)) == (struck,) * touches
     assert (verdict.outcome, verdict.missing) == (outcome, "touch" * (outcome == "unknown"))
-    assert verdict.untested == (("no pod was touched",) if untested is None else untested)
+    assert gap_keys(verdict) == (("no-pod-touched",) if untested is None else untested)
     assert outcomes(shop(struck, found=7))[1] == "violated"
 
 
 @pytest.mark.parametrize(
     ("changed", "untested"),
     [
-        (None, ("there was no fault",)),
+        (None, ("no-fault",)),
         (("StatefulSet", "default/db"), ()),
         (("NetworkPolicy", "default/deny"), ()),
-        (("Deployment", "default/else"), ("there was no fault, and no pod was touched",)),
+        (("Deployment", "default/else"), ("no-pod-touched",)),
     ],
 )
 def test_a_run_without_a_fault_is_a_measurement_and_a_rollout_is_an_experiment(changed, untested):
     moments = [TimelineEvent(3, "it", "f:1", role="change", objects=(changed,))] if changed else []
     verdict = evaluate(shop(moments=moments), [AVAILABLE])
-    assert (verdict.outcome, verdict.untested) == ("holds", (*untested, NO_DATA))
+    assert (verdict.outcome, gap_keys(verdict)) == ("holds", (*untested, NO_DATA))
 
 
 def test_a_fault_that_missed_is_named_beside_one_that_touched():
     verdict = evaluate(shop(fault("kill", "pod/default/db-0"), fault("pause", "pod/other/agent-0")), [AVAILABLE])
-    assert (verdict.outcome, verdict.untested) == ("holds", ("`pause it` touched no pod of the application", NO_DATA))
+    assert (verdict.outcome, gap_keys(verdict)) == ("holds", (NO_DATA, "fault-elsewhere"))
 
 
 def test_a_fault_that_may_miss_is_not_named_beside_one_that_touched():
@@ -161,8 +160,8 @@ def test_a_fault_that_may_miss_is_not_named_beside_one_that_touched():
 def untested(case, check=AVAILABLE):
     verdict = evaluate(case, [check])
     assert verdict.outcome == "holds"
-    assert (NO_DATA in verdict.untested) == bool(check is AVAILABLE and case.meta.own_clients)
-    return tuple(each for each in verdict.untested if each != NO_DATA)
+    assert (NO_DATA in gap_keys(verdict)) == bool(check is AVAILABLE and case.meta.own_clients)
+    return tuple(each for each in gap_keys(verdict) if each != NO_DATA)
 
 
 def change(kind, name, time=3, revision=0):
@@ -170,44 +169,40 @@ def change(kind, name, time=3, revision=0):
 
 
 def test_what_no_request_can_have_noticed_is_not_tested():
-    assert untested(shop(strike("pause", 5, 7, "pod/default/db-0"))) == ("no client asked during `pause it`",)
+    assert untested(shop(strike("pause", 5, 7, "pod/default/db-0"))) == ("no-request-during-fault",)
     assert untested(shop(strike("restart", 5, 7, "pod/default/db-0"))) == ()
     late = shop(moments=change("StatefulSet", "default/db", time=10))
-    assert untested(late) == ("no client asked after application web was changed",)
+    assert untested(late) == ("no-request-after-change",)
 
 
 def test_a_write_after_which_no_pod_changed_has_touched_none():
     case = shop(moments=change("StatefulSet", "default/db", revision=2))
-    assert untested(case) == ("there was no fault, and no pod was touched",)
+    assert untested(case) == ("no-pod-touched",)
     assert untested(shop(moments=change("Service", "default/web", revision=2))) == ()
 
 
 def test_a_rollout_does_not_test_the_store():
-    assert untested(shop(moments=change("StatefulSet", "default/db"), own=False)) == (
-        "no fault touched Capstan's store",
-    )
+    assert untested(shop(moments=change("StatefulSet", "default/db"), own=False)) == ("store-untouched",)
 
 
 @pytest.mark.parametrize("evicted", [True, False])
 def test_a_drain_touches_only_the_pods_that_it_evicts(evicted):
     evictions = (Eviction("other/agent-1", "worker-1", True), Eviction("default/db-0", "worker-1", evicted))
-    assert untested(shop(fault("drain", "worker-1", evictions=evictions))) == ("no pod was touched",) * (not evicted)
+    assert untested(shop(fault("drain", "worker-1", evictions=evictions))) == ("no-pod-touched",) * (not evicted)
 
 
 def test_a_fault_on_kube_dns_alone_is_named():
     objects = [*OBJECTS, pod("kube-dns-0", "worker-2", namespace="kube-system")]
     contacts = [*CONTACTS, contact("kube-system/kube-dns-0", service="kube-system/kube-dns")]
     case = shop(fault("poweroff", "worker-2"), objects=objects, contacts=contacts)
-    assert untested(case) == ("only pods of kube-system were touched in application web",)
+    assert untested(case) == ("only-addons-touched",)
 
 
 def test_latency_alone_does_not_vouch_for_requests_that_failed():
     asking = {"key": "http/web", "workload": "shop", "service": "default/web"}
     requests = (read(200, 1, 2, **asking), read(None, 4, 5, outcome="fail", error="refused", **asking))
     case = replace(shop(fault("kill", "pod/default/db-0")), operations=requests)
-    assert untested(case, ManualCheckRequest("latency", {"atMost": "2s"})) == (
-        "no check counts the failed requests of shop",
-    )
+    assert untested(case, ManualCheckRequest("latency", {"atMost": "2s"})) == ("failures-uncounted",)
     assert untested(case, ManualCheckRequest("availability", {"atLeast": "50%"})) == ()
 
 
@@ -244,7 +239,7 @@ WEAKER = {
 @pytest.mark.parametrize(("struck", "expected"), WEAKER.values(), ids=WEAKER)
 def test_a_fault_that_is_weaker_than_its_name_says_so(struck, expected):
     assert outcomes(shop(struck)) == expected
-    assert any(struck.name in clause for clause in evaluate(shop(struck), [AVAILABLE]).untested)
+    assert any(struck.name in str(gap) for gap in evaluate(shop(struck), [AVAILABLE]).gaps)
     assert outcomes(shop(struck, found=7))[1] == "violated"
 
 
@@ -294,8 +289,8 @@ LIE = fault("disk", "pod/default/db-0", args={"way": "lie"})
     ],
 )
 def test_a_lie_is_tested_only_by_a_later_cut_of_its_volumes(others, is_tested):
-    untested = evaluate(shop(LIE, *others), [LINEARIZABLE]).untested
-    assert any(each.startswith("no power cut followed") for each in untested) is not is_tested
+    untested = gap_keys(evaluate(shop(LIE, *others), [LINEARIZABLE]))
+    assert ("lie-unrevealed" in untested) is not is_tested
 
 
 def test_a_power_cut_without_volumes_and_the_wipe_of_a_kubelet_are_what_they_say():
@@ -334,7 +329,7 @@ def test_with_real_images_a_built_in_one_in_the_application_is_a_stand_in(name, 
 def test_any_pod_may_be_the_application_of_a_run_without_contacts(struck, outcome):
     verdict = evaluate(shop(struck, contacts=(), traced=False), [AVAILABLE])
     assert verdict.outcome == outcome
-    assert verdict.untested[-2].startswith("it is not known which pods the clients used")
+    assert "pods-unknown" in gap_keys(verdict)
 
 
 def test_every_line_of_a_verdict_names_its_subject():
@@ -342,15 +337,14 @@ def test_every_line_of_a_verdict_names_its_subject():
     case = shop(fault("kill", "kubelet-0"), finals={"store": replicas})
     verdict = evaluate(case, [AVAILABLE, ManualCheckRequest("converged"), ManualCheckRequest("faults-hit")])
     first, *lines = summary(case, verdict).splitlines()
-    assert first.endswith(
-        f"[application web]; not tested: no pod was touched; no fault touched Capstan's store; {NO_DATA}"
-    )
-    for subject, line in zip(("application web", "Capstan's store", "the cluster"), lines[1:], strict=False):
+    assert first.endswith("[application web]")
+    assert gap_keys(verdict) == ("no-pod-touched", NO_DATA, "store-untouched")
+    for subject, line in zip(("application web", "Capstan's store", "the cluster"), lines[4:], strict=False):
         assert f"  {subject}: " in line
         assert f"ok: {subject}: " in junit(case, verdict)
     assert "not tested: no pod was touched" in junit(case, verdict)
     assert to_data(from_data(to_data(verdict))) == to_data(verdict)
-    assert from_data(to_data(verdict)).untested == verdict.untested
+    assert from_data(to_data(verdict)).gaps == verdict.gaps
 
 
 def test_the_checks_of_the_members_and_clients_of_the_store_are_about_it():

@@ -14,6 +14,7 @@ from cluster._experiments.scenario import condition, files, object_condition, wr
 from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._experiments.scenario.reader import read
 from cluster._kubernetes.api.coordination.holding_pods import holding_pods
+from tests.cluster.experiments.checkers.runs import gap_keys
 
 pytestmark = pytest.mark.slow
 
@@ -216,7 +217,7 @@ def test_a_missing_chart_or_helm_is_named_before_the_run(tmp_path, monkeypatch):
         helm.refuse_impossible(scenario)
 
 
-@pytest.mark.parametrize(("texts", "untested"), [((), ("no client asked the pods",)), (("b",), ())])
+@pytest.mark.parametrize(("texts", "untested"), [((), ("pods-unasked",)), (("b",), ())])
 def test_an_operator_counts_as_asked_only_if_an_object_changed_after_the_fault(texts, untested):
     timeline = [{"pause": "pod:a", "for": 1}, *writes(*texts), {"await": "object note/n has .spec.text"}]
-    assert play([pod("a"), *NOTE], *timeline)[1].untested == untested
+    assert gap_keys(play([pod("a"), *NOTE], *timeline)[1]) == untested

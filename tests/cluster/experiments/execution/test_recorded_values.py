@@ -19,7 +19,7 @@ from cluster._experiments.scenario.condition import parse
 from cluster._experiments.scenario.notes import notes
 from cluster._world.sim import SimWorld
 from nodes._network.datapath.contacts import ContactBook, Way
-from tests.cluster.experiments.checkers.runs import obj, read, run, seen, strike
+from tests.cluster.experiments.checkers.runs import gap_keys, obj, read, run, seen, strike
 from tests.cluster.experiments.execution.test_http_simulated import play, scenario_of
 
 HEALED = "{pause: 'pod:web', for: 2s}, heal"
@@ -181,4 +181,4 @@ def test_an_address_leads_to_no_pod_once_that_has_lost_it():
 def test_a_fault_beside_the_containers_gives_no_plain_green(entry, missing):
     _, verdict = play(f"{{{entry}, for: 1s}}")
     assert (verdict.outcome, verdict.missing) == ("unknown" if missing else "holds", missing)
-    assert (verdict.subject, verdict.untested[0]) == ("application web", "no pod was touched")
+    assert (verdict.subject, gap_keys(verdict)[0]) == ("application web", "no-pod-touched")

@@ -15,7 +15,7 @@ from cluster._experiments.history.run import ContainerLog, ObjectEvent, Timeline
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.condition import parse
-from tests.cluster.experiments.checkers.runs import op, read, run, run_check, strike, write
+from tests.cluster.experiments.checkers.runs import gap_keys, op, read, run, run_check, strike, write
 
 OWN = {"workload": "db"}
 DB = "pod/default/db-0"
@@ -54,9 +54,7 @@ def test_a_final_read_counts_as_an_answered_read():
     assert never_done(own("register", starved[1], read(1, 9, 10, **FINAL)), "db", each_kind=False)
 
 
-@pytest.mark.parametrize(
-    ("check", "gaps"), [("phantom-writes", ["no check looks for lost writes of db"]), ("lost-writes", [])]
-)
+@pytest.mark.parametrize(("check", "gaps"), [("phantom-writes", ["losses-unjudged"]), ("lost-writes", [])])
 def test_states_that_no_check_judges_for_losses_say_so(check, gaps):
     workload = {"name": "db", "type": "append", "client": {"command": ["./client"]}}
     scenario = reader.read(
@@ -220,7 +218,7 @@ def test_no_loss_is_ok_only_for_writes_that_were_exposed_to_a_fault(type, histor
     case = own(type, *history, strikes=[strike("kill", *each, DB) for each in faults])
     verdict = evaluate(case, [ManualCheckRequest("lost-writes")])
     finding = verdict.results[0].finding
-    assert ("`kill it` came before the first write that can be judged" in verdict.untested) == is_idle
+    assert ("fault-too-early" in gap_keys(verdict)) == is_idle
     assert finding.outcome == outcome
     remedy = "before `kill it` ended at 3.0 s; put `await: operations of db ok >= 100` before it"
     assert (remedy in finding.summary) == (outcome == "unknown")

@@ -1,0 +1,90 @@
+"""A verdict that holds fits eight lines and 80 words, whatever the scenario has called things."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from string import Formatter
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._entrances.cli.main import main
+from cluster._experiments.checkers.checker import CheckResult, Finding, Risk, Verdict
+from cluster._experiments.checkers.gaps import WORDS, gap, ranked
+from cluster._experiments.report.brief import brief
+from cluster._experiments.report.verdict import from_data, to_data
+from tests.cluster.experiments.checkers.runs import run, strike, write
+
+PASSED = CheckResult(Finding("linearizable", "ok", "1 operation has a legal order", 1))
+
+
+def checked_brief(case, verdict):
+    text = brief(case, verdict, Path("run/report.html"))
+    assert len(text.splitlines()) <= 8, text
+    assert len(text.split()) <= 80, text
+    assert text.startswith("HOLDS")
+    assert text.endswith("\nreport: run/report.html")
+    assert ("\nNot real: " in text) == bool(verdict.caveats or verdict.runtime == "process")
+    return text
+
+
+def gap_with(key, fact):
+    return gap(key, **{name: fact for _, name, _, _ in Formatter().parse(WORDS[key]) if name})
+
+
+def test_the_two_highest_gaps_are_shown_and_the_others_are_counted():
+    gaps = ranked([gap("pods-unasked"), gap("store-untouched"), gap("no-pod-touched"), gap("pods-unasked")])
+    verdict = Verdict("holds", "", (PASSED,), caveats=("a placeholder ran",), gaps=gaps)
+    assert checked_brief(run(strikes=[strike("kill", 1, 2)]), verdict).splitlines()[1:-1] == [
+        "The fault was `kill it`. 1 check passed.",
+        "linearizable: 1 operation has a legal order.",
+        "Not real: a placeholder ran.",
+        "Not tested: no pod was touched.",
+        "Not tested: no fault touched Capstan's store.",
+        "`--details` shows 1 more gap.",
+    ]
+
+
+@pytest.mark.parametrize("words", [1, 4, 20, 100])
+def test_long_names_hide_no_gap_no_stand_in_and_no_expected_violation(words):
+    name = "\n".join(["{long}"] * words)
+    case = run(operations=[write(1, 0, 1)], strikes=[strike("kill", 1, 2, name=name)])
+    case = replace(case, meta=replace(case.meta, title=name, scenario=name))
+    results = (PASSED, CheckResult(Finding("set", "violated", name), "violated"))
+    verdict = Verdict("holds", name, results, "process", (name,), name, risk=Risk(1, 1, 1))
+    for key in WORDS:
+        text = checked_brief(case, replace(verdict, gaps=(gap_with(key, name),) * 3))
+        assert text.count("Not tested: ") + text.count(f"the gap {key}.") == 2
+        assert "Not tested: " in text or words > 4
+        assert "As expected" in text
+
+
+def test_gaps_are_stored_with_their_keys():
+    verdict = Verdict("holds", "", (PASSED,), gaps=(gap("no-crash", fault="drain"),))
+    data = json.loads(json.dumps(to_data(verdict)))
+    assert data["gaps"] == [{"key": "no-crash", "facts": {"fault": "drain"}}]
+    assert from_data(data) == verdict
+    with pytest.raises(UsageError, match="gaps"):
+        from_data(data | {"gaps": ["no-crash"]})
+
+
+def test_the_reference_has_the_keys_in_the_order_of_their_ranks():
+    page = (Path(__file__).parents[4] / "docs/reference/checkers.md").read_text().partition("## Gaps")[2]
+    assert sorted(WORDS, key=lambda key: page.index(f"`{key}`")) == list(WORDS)
+
+
+@pytest.mark.slow
+def test_run_and_check_leave_the_rest_to_details(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    scenario = {"capstan": 1, "workloads": [{"type": "register"}], "duration": "1s", "checks": ["linearizable"]}
+    Path("s.yaml").write_text(json.dumps(scenario))
+
+    def printed(*words):
+        assert main(list(words)) == 0
+        return capsys.readouterr().out
+
+    playing = ("run", "s.yaml", "--world", "sim", "--no-report")
+    assert printed(*playing, "--out", "run").endswith(short := printed("check", "run"))
+    assert short.startswith("HOLDS")
+    assert "ok        linearizable" in printed(*playing, "--details")
+    assert "ok        linearizable" in printed("check", "run", "--details")
