@@ -64,8 +64,8 @@ def read(text):
 
 def outcomes(run):
     """Returns the outcome of each `await` by its condition."""
-    waits = (moment for moment in run.moments if moment.text.startswith("await "))
-    return [(moment.text.removeprefix("await ").partition(" (")[0], moment.outcome) for moment in waits]
+    waits = (moment for moment in run.moments if moment.role == "await")
+    return [(moment.condition.text, moment.outcome) for moment in waits]
 
 
 FAULTS = {

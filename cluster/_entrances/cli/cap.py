@@ -133,7 +133,7 @@ def print_comparison(reports: Sequence[CapReport], wanted: Comparison) -> None:
     for report in reports:
         print()
         print(" ".join(describe_partition_behaviour(report)))
-        print(f"Else: {describe_normal_behaviour(report)}")
+        print(describe_normal_behaviour(report))
     for report in reports:
         for problem in report.problems():
             print(f"FAILED: {report.engine}: {problem}")

@@ -419,4 +419,4 @@ def _success_reason(results: Sequence[CheckResult]) -> str:
         return f"{results[0].finding.check}: {results[0].finding.summary}{expected}"
     violations = sum(r.expected == "violated" for r in results)
     text = f"all {len(results)} checks had the expected outcome"
-    return f"{text}, {violations} of them: violated" if violations else text
+    return f"{text}, which is a violation for {violations} of them" if violations else text

@@ -244,6 +244,9 @@ class ConditionEvaluator:
         if never and held is False and (self._unmatched(condition) or any(o.doubt for o in self._objects(condition))):
             held = None
         outcome = "unknown" if held is None else "ok" if held is not never else "violated"
+        if role == "await" and outcome == "violated":
+            ending = "came true, which it must not for" if never else "timed out after"
+            text = f"await {condition.text} {ending} {within:g} s"
         self.record(condition, text, place, outcome, within if held is False else 0.0, role, never)
         return outcome
 
@@ -307,7 +310,7 @@ class ConditionEvaluator:
             return "".join(f"; {outcome == 'unknown' and each.doubt or each.reading.seen}" for each in objects)
         if missing_pods:
             return f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
-        return f"; seen: {value:g}" if type(value) in (int, float) else ""
+        return f" (the count was {value:g})" if type(value) in (int, float) else ""
 
     async def record_baseline(self, conditions: Sequence[Condition]) -> None:
         """Called before a fault is injected: remember the holders of the roles and leases in these conditions, so that

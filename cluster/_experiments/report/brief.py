@@ -55,9 +55,10 @@ def _faults(run: Run) -> list[str]:
     if not faults:
         changes = sum(event.role == "change" for event in run.moments)
         return [f"The timeline made {counted(changes, 'change')}." if changes else "No fault struck."]
+    first = faults[0].text or faults[0].name
     if len(faults) == 1:
-        return [f"The fault was `{faults[0].name}`.", "One fault struck."]
-    return [f"The first of {len(faults)} faults was `{faults[0].name}`.", f"{len(faults)} faults struck."]
+        return [f"The fault was `{first}`.", "One fault struck."]
+    return [f"The first of {len(faults)} faults was `{first}`.", f"{len(faults)} faults struck."]
 
 
 def _checks(verdict: Verdict) -> list[str]:
@@ -70,9 +71,10 @@ def _checks(verdict: Verdict) -> list[str]:
 
 
 def _measured(run: Run, verdict: Verdict) -> list[str]:
-    """Quotes the scenario's first check, but none that is made twice, since its sentence does not say which it is."""
+    """Quotes an expected violation, or else a measurement. The sentence of a check that is made twice is ambiguous."""
     times = Counter(result.finding.check for result in verdict.results)
     results = [result for result in verdict.results if times[result.finding.check] == 1]
+    results.sort(key=lambda result: not result.finding.figures)
     results.sort(key=lambda result: (result.expected == "ok", check_named(result.finding.check).of_experiment))
     outcomes = [request.outcome for request in requests_of(run.operations, interrupted(run))]
     answered = f"{outcomes.count('ok')} of {counted(len(outcomes), 'request')} got an answer." if outcomes else ""

@@ -151,9 +151,10 @@ async def _cap(tour: TourReport, stage: Stage) -> None:
         report.heal_seconds is not None,
         f"{report.heal_seconds or 0:.2f} s after the heal all {len(report.replicas)} replicas were equal: {digests}",
     )
-    tour.expect(
-        report.linearizable == "ok", f"the history of {len(report.history)} operations is checked: {report.message}"
-    )
+    if report.linearizable == "ok":
+        tour.expect(True, "the writes and the linearizable reads fit one order, as if there were only one copy")
+    else:
+        tour.expect(False, f"the history could not be shown to be linearizable ({report.message})")
 
 
 # ── 4 failover ───────────────────────────────────────────────────────────────────────────────────────────────

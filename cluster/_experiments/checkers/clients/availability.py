@@ -222,7 +222,8 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
     ]
     sentences += map(_describe_counts, count_requests(run, (r for r in requests if not r.operation.asks_service)))
     if waited := len(requests) - len({r.number for r in requests}):
-        sentences.append(f"{waited} of them fell due while their client waited, and count with its next operation")
+        text = f"a client that still waited for an answer could not send {counted(waited, 'request')}"
+        sentences.append(f"{text}; such a request gets the outcome of the client's next one")
     for name in dict.fromkeys(workload_of(found[0].operation) for found in groups.values()):
         if (report := report_of(run, name)).get("restarts"):
             text = f"{name}: {counted(report['restarts'], 'time')} a client's program had to be started again"

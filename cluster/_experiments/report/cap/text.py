@@ -129,23 +129,23 @@ def describe_normal_behaviour(report: CapReport) -> str:
     old = latency_of(report, "majority", "serializable read")
     near, far = write["minority"], write["majority"]
     if near is None or far is None or near.p50 is None or far.p50 is None:
-        return f"{report.engine}: without a partition, no write was answered on one of the sides."
+        return f"Without a partition, {report.engine} answered no write on one of the sides."
     summary = {
         "C": f"{report.engine} waits for the other side",
         "L": f"{report.engine} does not wait for the other side",
         "": _describe_mixed_latency(report, near.p50, far.p50),
     }[_normal_choice(report)]
     times = (
-        f"the median write takes {milliseconds(near.p50)} in the minority and {milliseconds(far.p50)} in the majority"
+        f"The median write takes {milliseconds(near.p50)} in the minority and {milliseconds(far.p50)} in the majority"
     )
     stale = "" if old is None or not old.answered else _stale(old)
-    return f"{summary}: {times}{stale}."
+    return f"Without a partition, {summary}. {times}.{stale}"
 
 
 def _describe_mixed_latency(report: CapReport, near: float, far: float) -> str:
     """Why the engine has neither choice."""
     if not report.distance:
-        return f"{report.engine}, without latency between the sides"
+        return f"{report.engine} has no delay between the sides to wait for"
     if min(near, far) < report.distance:
         return f"{report.engine} waits for the other side on one side only"
     return f"{report.engine} waits for the other side when it writes, but some of its linearizable reads are stale"
@@ -153,7 +153,7 @@ def _describe_mixed_latency(report: CapReport, near: float, far: float) -> str:
 
 def _stale(row: LatencyRow) -> str:
     share = 100 * row.stale / row.answered
-    return f"; {share:.0f} % of the serializable reads in the majority were stale"
+    return f" In the majority, {share:.0f} % of the serializable reads were stale."
 
 
 def milliseconds(seconds: float | None) -> str:

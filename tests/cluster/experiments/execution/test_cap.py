@@ -148,8 +148,8 @@ def test_without_a_partition_raft_waits_for_the_other_side_and_eventual_does_not
 def test_pacelc_is_classified_by_latency() -> None:
     raft, eventual = simulated("raft", 2, distance=0.01), simulated("eventual", 2, distance=0.01)
     assert (classify_pacelc(raft).name, classify_pacelc(eventual).name) == ("PC/EC", "PA/EL")
-    assert describe_normal_behaviour(raft).startswith("raft waits for the other side:")
-    assert describe_normal_behaviour(eventual).startswith("eventual does not wait for the other side:")
+    assert describe_normal_behaviour(raft).startswith("Without a partition, raft waits for the other side.")
+    assert describe_normal_behaviour(eventual).startswith("Without a partition, eventual does not wait for the")
     near = simulated("raft", 2, distance=0.0)
     assert classify_pacelc(near).name == "PC/E?", "with no distance there is nothing to wait for"
 

@@ -94,7 +94,7 @@ def test_a_condition_that_names_nothing_is_no_result():
 
 def test_a_wait_that_fails_says_what_it_saw():
     _, verdict = play(NGINX, "{await: pods app=nginx ready = 9, within: 1s}")
-    assert (verdict.outcome, verdict.reason.endswith("(within 1 s); seen: 2")) == ("violated", True)
+    assert (verdict.outcome, verdict.reason.endswith("timed out after 1 s (the count was 2)")) == ("violated", True)
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_a_run_that_fails_before_its_first_fault_could_not_start(text):
     verdict = evaluate(run, scenario.checks)
     assert (verdict.status, verdict.reason.startswith("could not start: ")) == (2, True)
     assert (run.strikes, "settle" in run.meta.phases) == ((), False)
-    assert verdict.reason.endswith("seen: 2")
+    assert verdict.reason.endswith("(the count was 2)")
 
 
 def test_a_lost_node_in_another_namespace():

@@ -55,7 +55,9 @@ def test_only_new_containers_end_a_wait_for_readiness(fault):
 
 def test_pods_that_are_not_back_in_time_violate_the_steady_state():
     _, verdict = play("{poweroff: worker-0}", after="1s")
-    assert verdict.reason.startswith("steady-state: steady state again: pods app=nginx ready = 3; seen: 0 did not")
+    assert verdict.reason.startswith(
+        "steady-state: steady state again: pods app=nginx ready = 3 (the count was 0) did not"
+    )
 
 
 def test_a_kubelet_that_cannot_report_leaves_the_condition_unknown():

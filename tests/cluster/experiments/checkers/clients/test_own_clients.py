@@ -62,7 +62,7 @@ def test_states_that_no_check_judges_for_losses_say_so(check, gaps):
     )
     judge = Judge(scenario, run().meta, {"db": "append"})
     sweep = Sweep("default/db-0", "", ["db"], sees_losses=judge.sees_losses)
-    assert list(unjudged_data(run(finals={FINALS: [asdict(sweep)]}), [], [])) == gaps
+    assert [gap.key for gap in unjudged_data(run(finals={FINALS: [asdict(sweep)]}), [], [])] == gaps
 
 
 def test_a_stale_read_is_no_lost_write():
