@@ -27,6 +27,8 @@ def control_of_variant(variant: Variant) -> Control:
 def why_none(claim: Claim) -> str:
     """Returns the end of the sentence "It had no control, because"."""
     name = claim.check.check
+    if name in of_components.NO_OCCASION:
+        return of_components.NO_OCCASION[name]
     if claim.finding.about == "application":
         return "Capstan cannot switch off a part of your program; name a broken variant under `controls`"
     stated = (table.NO_CONTROL[name] for table in TABLES if name in table.NO_CONTROL)

@@ -24,6 +24,11 @@ MECHANISMS: dict[str, str] = {
     "proxy": "Proxies ignore changes of endpoints.",
     "policy-updates": "The proxy of the first worker ignores changes of NetworkPolicies.",
     "graceful-deletion": "Apiservers remove a deleted object at once, despite its grace period and finalizers.",
+    "watch-resumption": "A watch that goes on from a revision gets the changes before it again.",
+    "cluster-health": "A hub does not notice that a member is lost or has returned.",
+    "cluster-eviction": "A hub evicts nothing from a lost member.",
+    "work-execution": "The changes of Works do not reach the members.",
+    "copy-retention": "A hub that reaches its members again deletes all copies, and makes them anew.",
     # applications
     "volume-syncs": "The tracked volumes of pods ignore syncs.",
 }

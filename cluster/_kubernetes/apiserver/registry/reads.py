@@ -270,6 +270,8 @@ class ReadVerbs:
         codec = sink.codec
         if sink.begins_with_changes(revision):
             changes = self._cache.since(kind.key, revision or self._cache.revision)
+            if self._host.is_disabled("watch-resumption"):
+                changes = self._cache.window(kind.key)
             if name := selection.fields.exact("metadata.name"):  # each kubelet's watch would match all Nodes' changes
                 changes = [change for change in changes if change.key.endswith(name)]
             events = [encode_event(codec, seen, change) for change in changes if (seen := selection.event_type(change))]

@@ -432,6 +432,10 @@ class WatchCache:
         late.reverse()
         return late
 
+    def window(self, kind: str) -> Sequence[WatchCacheEvent]:
+        """Returns all changes of this kind that are still known."""
+        return list(self._kind_cache(kind).window)
+
     def since_all(self, kinds: Iterable[str], revision: int) -> Sequence[WatchCacheEvent]:
         """All changes of these kinds after `revision`, in the store's order. Expired as `since`."""
         changes = [change for kind in kinds for change in self.since(kind, revision)]

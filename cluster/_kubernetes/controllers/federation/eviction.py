@@ -9,7 +9,7 @@ first saw their cause, so they begin anew with each term.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
 from operator import itemgetter
@@ -45,6 +45,8 @@ class Clocks:
     since: dict[str, dict[str, float]] = field(default_factory=dict)
     """It says for each binding since when it has each of its tasks and unhealthy copies."""
     last_eviction: tuple[str, float] = ("", -math.inf)
+    on_return: Callable[[], None] = lambda: None
+    """This is called at the first sign of a term, and at the first after a silence of all members."""
 
     def is_silent(self, monotonic: float) -> bool:
         return monotonic - self.last_sign > self.patience
@@ -53,6 +55,7 @@ class Clocks:
         """Records that a member has passed a probe, or that its agent has renewed its Lease."""
         if self.is_silent(monotonic):
             self.spared = dict.fromkeys(self.ready, monotonic)
+            self.on_return()
         self.last_sign = max(self.last_sign, monotonic)
         if self.ready.get(cluster) and not self.tainted[cluster]:
             self.spared.pop(cluster, None)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -54,6 +55,7 @@ async def run_manager(host: Host, config: Config) -> None:
         await _define(client, definitions.of_hub())
         async with asyncio.TaskGroup() as group:
             hub, clocks = Watches(client, group), eviction.clocks_for(config.settings)
+            clocks.on_return = partial(_on_return, client, group)
             for reconciler in controllers.of_hub(config.settings, clocks):
                 group.create_task(runner.run(host, config.timing, reconciler, hub))
 
@@ -83,6 +85,16 @@ async def run_agent(host: Host, config: Config) -> None:
         await _while_same_store(hub_client, config, partial(follow, hub_client))
 
     await lead(client, host, AGENT_LEASE, config.timing, work)
+
+
+def _on_return(client: Client, group: asyncio.TaskGroup) -> None:
+    async def delete_works() -> None:
+        with suppress(StatusError):
+            for work in (await client.list(names.WORK))["items"]:
+                await client.delete(names.WORK, meta.name_of(work), meta.namespace_of(work))
+
+    if client.rpc.host.is_disabled("copy-retention"):
+        group.create_task(delete_works())
 
 
 def _own_client(host: Host, config: Config) -> Client:

@@ -15,7 +15,15 @@ from cluster._kubernetes.controllers.federation.watches import BothSides, Watche
 from cluster._kubernetes.controllers.manager import Recorder, Runner
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor
 from cluster._world.host import Host
-from cluster.controllers.plan import Object, Plan
+from cluster.controllers.plan import DONE, Object, Plan
+
+_MECHANISMS = {
+    "cluster-status-controller": "cluster-health",
+    "cluster-monitor": "cluster-health",
+    "eviction-controller": "cluster-eviction",
+    "execution-controller": "work-execution",
+}
+"""The names under which a control run switches these controllers off."""
 
 
 async def run(host: Host, timing: Timing, reconciler: Reconciler, hub: Watches, member: Watches | None = None) -> None:
@@ -92,6 +100,8 @@ class _Runner(Runner):
 
     def _reconcile(self, key: str) -> Plan | None:
         """Manifests and reported statuses have no schema, so more can go wrong with them than with built-in kinds."""
+        if self._host.is_disabled(_MECHANISMS.get(self.controller.name, "")):
+            return DONE
         try:
             return super()._reconcile(key)
         except (AttributeError, LookupError, ArithmeticError, RecursionError) as error:
