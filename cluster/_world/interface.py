@@ -56,8 +56,9 @@ class World(Protocol):
     async def start(self, name: Address, machine: str, spec: Spec) -> None:
         """First boot of a host, on `machine`."""
 
-    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
-        """SIGKILL. What was not synced may be lost, and certainly is with `lose_unsynced`."""
+    async def crash(self, name: Address, *, lose_unsynced: bool = False, keep_unsynced: bool = False) -> None:
+        """SIGKILL. What was not synced may be lost, and certainly is with `lose_unsynced`. With `keep_unsynced`
+        all that has left the process stays."""
 
     async def restart(self, name: Address, *, wipe: bool = False) -> None:
         """Crash it if it runs, then boot it again with its disk, or with an empty one (`wipe`)."""

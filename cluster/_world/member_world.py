@@ -29,8 +29,8 @@ class MemberWorld:
     async def start(self, name: Address, machine: str, spec: Spec) -> None:
         await self.whole.start(self._outward(name), self._outward(machine), spec)
 
-    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
-        await self.whole.crash(self._outward(name), lose_unsynced=lose_unsynced)
+    async def crash(self, name: Address, *, lose_unsynced: bool = False, keep_unsynced: bool = False) -> None:
+        await self.whole.crash(self._outward(name), lose_unsynced=lose_unsynced, keep_unsynced=keep_unsynced)
 
     async def restart(self, name: Address, *, wipe: bool = False) -> None:
         await self.whole.restart(self._outward(name), wipe=wipe)

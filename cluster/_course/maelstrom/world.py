@@ -137,9 +137,9 @@ class NodeWorld(SimWorld):
             remove_tree(home_of(self._folder, name))
         await super().restart(name)
 
-    def _kill(self, host: SimHost, event: str, *, lose_all: bool = False, rule: str = "") -> None:
+    def _kill(self, host: SimHost, event: str, *, unsynced: str = "any", rule: str = "") -> None:
         self._end(host.name)
-        super()._kill(host, event, lose_all=lose_all, rule=rule)
+        super()._kill(host, event, unsynced=unsynced, rule=rule)
 
     def _end(self, name: Address) -> None:
         if node := self._nodes.pop(name, None):

@@ -14,6 +14,7 @@ from math import inf
 from typing import Any
 
 from cluster._base.cluster_names import split
+from cluster._base.errors import InvariantViolation
 from cluster._experiments.checkers.fault_windows import merge_windows
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.volume_losses import describe_losses
@@ -186,8 +187,11 @@ def unexpected_ends(
     faults: Sequence[InjectedFault], records: Iterable[Record], raised: Mapping[tuple[str, int], str] | None = None
 ) -> list[TimelineEvent]:
     """Hosts that ended by themselves although no fault was injected into their disks. Each is a violation. `raised` has
-    the type of the exception by host and boot, where the world knows it."""
+    the type of the exception by host and boot, where the world knows it.
+
+    A bad disk may stop its host, but it excuses no broken invariant, such as a commit that is lost."""
     with_disk_faults = with_broken_disks(faults)
+    broken = {boot for boot, error in (raised or {}).items() if error == InvariantViolation.__name__}
     return [
         TimelineEvent(
             r[0],
@@ -198,7 +202,7 @@ def unexpected_ends(
             raised=(raised or {}).get((r[2], r[3]), ""),
         )
         for r in records
-        if r[4] == "exit" and r[2] not in with_disk_faults
+        if r[4] == "exit" and (r[2] not in with_disk_faults or (r[2], r[3]) in broken)
     ]
 
 

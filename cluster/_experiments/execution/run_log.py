@@ -41,6 +41,8 @@ class RunLog:
         self.gaps: list[Gap] = []
         self.watches: list[StoreWatchEvent] = []
         self.phases: dict[str, tuple[float, float]] = {}
+        self.written_once: list[str] = []
+        """The keys that no client reads or writes again. The final state says so if one of them is absent."""
         self.finals: dict[str, Any] = {}
         self.problem = ""
         self.problem_kind = ""

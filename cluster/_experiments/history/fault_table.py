@@ -126,7 +126,7 @@ def _kill(fault: FaultRecord, *, lingers: bool = False) -> Iterator[Effect]:
     yield from _absent(fault, "ended", lingers=lingers)
     if fault.losses is not None:
         yield _effect(fault, "containers ended", lingers=lingers)
-    if fault.args.get("disk") == "synced":
+    if fault.args.get("disk") in ("synced", "torn"):
         yield _effect(fault, "unsynced lost")
     if fault.args.get("disk") == "wipe":
         yield _effect(fault, "wiped")

@@ -53,7 +53,7 @@ def _hosts(rng: Random, stage: Stage) -> list[str]:
 
 def _power(rng: Random, stage: Stage) -> list[Entry]:
     two = ["2 of workers"] if stage["cluster.workers"] > 1 else []
-    return [{"poweroff": rng.choice([*_worker(rng, stage), *two, _master(rng, stage), "all"])}]
+    return [{"poweroff": rng.choice([*_worker(rng, stage), *two, _master(rng, stage), "all"]), "unsynced": "any"}]
 
 
 def _partition(rng: Random, stage: Stage) -> list[Entry]:
@@ -88,9 +88,14 @@ def _binds_fail(rng: Random, stage: Stage) -> list[Entry]:
     return [{"api": {"way": "error", "code": rng.choice((429, 500, 503, 504)), "verbs": "bind", "probability": 0.5}}]
 
 
+def _kill(host: str) -> Entry:
+    """A member of the store has to recover from a torn log too."""
+    return {"kill": host, "disk": "torn"} if "store" in host else {"kill": host}
+
+
 def _leader_killed(rng: Random, stage: Stage) -> list[Entry]:
     store = [] if stage["cluster.engine"] in LEADERLESS else ["leader:store"]
-    return [{"kill": rng.choice([_MANAGER, "leader:scheduler", *store])}]
+    return [_kill(rng.choice([_MANAGER, "leader:scheduler", *store]))]
 
 
 def _renewals_lost(rng: Random, stage: Stage) -> list[Entry]:
@@ -162,7 +167,8 @@ def _with_taints(worker: str, taints: list[Entry]) -> Entry:
 
 
 def _quorum_lost(rng: Random, stage: Stage) -> Entry:
-    return {rng.choice(("kill", "pause")): f"{(stage['cluster.masters'] + 1) // 2} of members"}
+    majority = f"{(stage['cluster.masters'] + 1) // 2} of members"
+    return rng.choice(({"kill": majority, "disk": "torn"}, {"pause": majority}))
 
 
 def _worker_and_quorum_lost(rng: Random, stage: Stage) -> list[Entry]:
@@ -193,7 +199,7 @@ _FAULTS: Mapping[str, Fault] = {
     "crash": lasting(
         "A component is killed, or all apiservers are.",
         (1, 8),
-        lambda rng, stage: [{"kill": rng.choice([*_hosts(rng, stage), "kind:apiserver"])}],
+        lambda rng, stage: [_kill(rng.choice([*_hosts(rng, stage), "kind:apiserver"]))],
     ),
     "freeze": lasting("A component is paused.", (1, 8), lambda rng, stage: [{"pause": rng.choice(_hosts(rng, stage))}]),
     "power-cut": lasting("One or two workers, a master, or all machines lose power.", (1, 25), _power),

@@ -62,7 +62,7 @@ def _bad_link(rng: Random, stage: Stage) -> list[Entry]:
 def _power(rng: Random, stage: Stage) -> list[Entry]:
     member = rng.choice(_members(stage))
     workers = [f"{member}.worker-0"] if stage.get(f"cluster.members.{member}.workers") != 0 else []
-    return [{"poweroff": rng.choice(["one of masters", f"{member}.master-0", *workers])}]
+    return [{"poweroff": rng.choice(["one of masters", f"{member}.master-0", *workers]), "unsynced": "any"}]
 
 
 def _host(rng: Random, stage: Stage) -> str:

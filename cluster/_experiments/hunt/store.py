@@ -67,7 +67,7 @@ def _a_while(rng: Random) -> float:
 
 
 def _disk_after_crash(rng: Random, stage: Stage) -> str:
-    return "synced" if rng.random() < stage["losesUnsynced"] else "keep"
+    return "synced" if rng.random() < stage["losesUnsynced"] else "torn"
 
 
 def _crash(targets: str) -> Entries:

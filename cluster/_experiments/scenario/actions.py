@@ -142,15 +142,13 @@ CRASH_POINT_TIMEOUT = 30.0
 PAUSE_BETWEEN_POINTS = 3.0
 """The longest time for which a sweep lets the workloads work before its next crash point."""
 _POWER_CUT = {
-    "unsynced": FieldSpec(
-        "word", "what becomes of the writes to volumes that were not synced", "lost", choices=UNSYNCED
-    ),
+    "unsynced": FieldSpec("word", "what becomes of the writes that were not synced", "lost", choices=UNSYNCED),
     "order": FieldSpec("word", "when a new name is safe: after a sync of its folder, or any", "posix", choices=ORDERS),
 }
 FIRST = "(first)"
 """Stands for the name of each pod's first container."""
 CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{FIRST}`", ())
-_DISK_AFTER_KILL = ("keep", "synced", "wipe")
+_DISK_AFTER_KILL = ("keep", "synced", "torn", "wipe")
 _AMBUSHES = (
     *("vote", "leader", "rivals", "read", "lease", "transfer", "append", "commit", "overwrite", "late-append"),
     *("older-term", "copies", "joint", "old-majority", "two-changes"),
@@ -338,7 +336,10 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             "targets": _targets_field("hosts, machines with all their hosts, or pods"),
             "disk": FieldSpec(
-                "word", "disk at the next boot; `synced` has lost all unsynced writes", "keep", choices=_DISK_AFTER_KILL
+                "word",
+                "disk at the next boot; `synced` has lost all unsynced writes, and `torn` a random part of them",
+                "keep",
+                choices=_DISK_AFTER_KILL,
             ),
             "containers": CONTAINERS,
         },
@@ -412,7 +413,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── machines ──
     "poweroff": ActionSpec(
-        "Cut the power of machines: all their hosts and containers end at once, and volumes lose what was not synced.",
+        "Cut the power of machines: all their hosts and containers end at once, and disks lose what was not synced.",
         "machine",
         {"targets": _targets_field("machines, or pods for their nodes"), **_POWER_CUT},
         reversible=True,
@@ -613,7 +614,10 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             "way": FieldSpec("word", "the moment and the fault", required=True, choices=_AMBUSHES, short=True),
             "disk": FieldSpec(
-                "word", "disk after a loss of power, as for `kill`", "synced", choices=("keep", "synced")
+                "word",
+                "disk after a loss of power, as for `kill`; `keep` means `torn`",
+                "synced",
+                choices=("keep", "synced", "torn"),
             ),
         },
         worlds=("sim",),

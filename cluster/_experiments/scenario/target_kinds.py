@@ -73,7 +73,7 @@ def needs_tracked_volumes(step: Step) -> bool:
         is_of_volumes = args.get("way") not in (*DAMAGES, "permissions")
     else:
         is_cut = step.action in ("poweroff", "loseUnsynced") and args.get("unsynced") != "kept"
-        is_of_volumes = is_cut or step.action == "crashPoint" or args.get("disk") == "synced"
+        is_of_volumes = is_cut or step.action == "crashPoint" or args.get("disk") in ("synced", "torn")
     return is_of_volumes and any(map(_may_have_containers, _terms(args.get("targets") or ())))
 
 
@@ -83,7 +83,7 @@ def void_without_tracking(step: Step) -> str:
         return ""
     if step.action in ("crashPoint", "loseUnsynced"):
         return step.action
-    asked = {"way": SYNC_WAYS, "disk": ("synced",), "unsynced": ("prefix", "pages", "any"), "order": ("ext4",)}
+    asked = {"way": SYNC_WAYS, "disk": ("synced", "torn"), "unsynced": ("prefix", "pages", "any"), "order": ("ext4",)}
     return next((f"`{name}: {step.args[name]}`" for name in asked if step.args.get(name) in asked[name]), "")
 
 
@@ -140,7 +140,7 @@ def _of_pods(step: Step, terms: list[TargetTerm]) -> Iterator[Refusal]:
     elif step.action == "killAfter":
         text = "it counts messages of hosts; of pods, only the calls on their volumes can be counted"
         yield Refusal(text, Advice(action="crashPoint", without=("kinds", *(["for"] if step.lasting else []))))
-    elif step.args.get("disk") == "synced":
+    elif step.args.get("disk") in ("synced", "torn"):
         without = ("disk", *(["containers"] if step.args.get("containers") else []))
         text = "a killed container loses no writes unless its node loses power"
         yield Refusal(text, Advice(action="poweroff", without=without))

@@ -153,7 +153,7 @@ class ProcWorld:
         """Returns once its bus is bound. Start many at once with asyncio.gather."""
         await self.call("start", name=name, machine=machine, target=spec.target, config=dict(spec.config))
 
-    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
+    async def crash(self, name: Address, *, lose_unsynced: bool = False, keep_unsynced: bool = False) -> None:
         """What was not synced is lost in any case, because it never left the process."""
         await self.call("crash", name=name)
 

@@ -1,5 +1,5 @@
-"""A simulated disk, at least as nasty as a real one: a crash keeps a random prefix of what was not synced, or random
-sectors of it with zeros for the others."""
+"""A simulated disk, at least as nasty as a real one: a crash can keep a random prefix of what was not synced, or
+random sectors of it with zeros for the others."""
 
 from __future__ import annotations
 
@@ -74,17 +74,29 @@ class DiskState:
     def crash(self, *, lose_all: bool = False) -> None:
         """Of what was not synced a prefix is left (all, nothing, or torn at a byte) or some sectors; nothing if
         `lose_all`."""
+        self.cut_power("lost" if lose_all else "any")
+
+    def cut_power(self, unsynced: str) -> None:
+        """Treats what was not synced as `PowerCut.unsynced` says."""
         for name in sorted(self.files):
             file = self.files[name]
             pending = len(file.data) - file.durable
             if pending:
-                kept = 0 if lose_all else self.rng.choice((0, pending, self.rng.randint(0, pending), -1))
+                kept = self._bytes_kept(unsynced, pending)
                 if kept < 0:
                     self._lose_sectors(file)
                 else:
                     del file.data[file.durable + kept :]
             file.data += bytes(max(0, file.reserved - len(file.data)))
             file.durable, file.reserved = len(file.data), 0
+
+    def _bytes_kept(self, unsynced: str, pending: int) -> int:
+        """Returns the length of the prefix that stays, or -1 if single sectors do."""
+        if unsynced == "any":
+            return self.rng.choice((0, pending, self.rng.randint(0, pending), -1))
+        if unsynced == "prefix":
+            return self.rng.randint(0, pending)
+        return {"lost": 0, "kept": pending, "pages": -1}[unsynced]
 
     def lose(self, prefix: str) -> None:
         """Remove the files that start with `prefix`."""

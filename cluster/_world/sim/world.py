@@ -164,13 +164,13 @@ class SimWorld:
         self._components[name] = component
         self._boot(name)
 
-    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
+    async def crash(self, name: Address, *, lose_unsynced: bool = False, keep_unsynced: bool = False) -> None:
         host = self._host(name)
         if host.boot is not None:
-            self._kill(host, "crash", lose_all=lose_unsynced)
+            self._kill(host, "crash", unsynced="lost" if lose_unsynced else "kept" if keep_unsynced else "any")
 
     async def restart(self, name: Address, *, wipe: bool = False) -> None:
-        await self.crash(name)
+        await self.crash(name, keep_unsynced=True)
         if wipe:
             self._host(name).disk_state.files.clear()
         self._boot(name)
@@ -218,13 +218,13 @@ class SimWorld:
                 set_rate(self.loop, host.boot, rate)
 
     async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
-        """Simulated containers store no data, so no volume loses any."""
+        """The cut concerns the hosts' disks. Simulated containers store no data, so no volume loses any."""
         for name in self._on(machine):
             host = self._host(name)
             host.machine.is_off = True
             if host.boot is not None:
                 self.network.note(host, host.boot, "poweroff", {"machine": machine})
-            await self.crash(name)
+                self._kill(host, "crash", unsynced=(cut or PowerCut()).unsynced)
             host.disk_state.lose(VOLATILE)
         return ()
 
@@ -371,9 +371,9 @@ class SimWorld:
     def _killed_by(self, host: SimHost, rule: str) -> None:
         """A fault kills a host in the middle of its turn. What the rest of the turn does has no effect."""
         if host.boot is not None and not host.is_client:
-            self._kill(host, "crash", rule=rule)
+            self._kill(host, "crash", unsynced="kept", rule=rule)
 
-    def _kill(self, host: SimHost, event: str, *, lose_all: bool = False, rule: str = "") -> None:
+    def _kill(self, host: SimHost, event: str, *, unsynced: str = "any", rule: str = "") -> None:
         boot = host.boot
         assert boot is not None
         if event:
@@ -391,7 +391,7 @@ class SimWorld:
             self._releasable.append(self.loop.tasks_of(boot))
         else:
             self._killed_tasks.extend(self.loop.tasks_of(boot))
-        host.disk_state.crash(lose_all=lose_all)
+        host.disk_state.cut_power(unsynced)
 
 
 def _status(host: SimHost) -> HostStatus:

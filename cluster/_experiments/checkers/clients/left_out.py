@@ -25,6 +25,7 @@ class LeftOut(Enum):
     DISPUTED = ("final read", "on which the readers disagree")
     UNTRACED = ("read", "whose value has no known write")
     NO_FINAL_VALUE = ("write", "whose key was not read afterwards")
+    OVERWRITTEN = ("write", "that a later one replaced")
     REFUSED = ("request", "that failed")
 
     def describe(self, count: int) -> str:

@@ -12,6 +12,7 @@ from typing import Any
 from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, Needs, summarize
 from cluster._experiments.checkers.clients.final_readers import FinalRead, FinalReaders, some_names
 from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
+from cluster._experiments.checkers.clients.rollbacks import WITHOUT_ONE_REVISION, rolled_back
 from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
@@ -72,7 +73,7 @@ class _Losses:
     which the store says so. `judged`, `overwritten` and `unread` are needed for own clients: the operations whose fate
     is known, the number of writes that cannot be judged, and the keys without a final read. `partly` has the
     readers that lack each of the writes that only some readers lack. `unjudged` counts the writes to Capstan's store
-    whose key has no final value."""
+    whose key has no final value, and `replaced` those whose loss neither a value nor a revision would show."""
 
     violations: list[WriteViolation] = field(default_factory=list)
     lost: list[int] = field(default_factory=list)
@@ -83,6 +84,7 @@ class _Losses:
     unread: list[str] = field(default_factory=list)
     partly: list[Sequence[str]] = field(default_factory=list)
     unjudged: int = 0
+    replaced: int = 0
 
     def missed_by(self, violation: WriteViolation, lacking: Sequence[str], readers: int) -> WriteViolation:
         """Notes which of the key's readers lack a write, and returns its violation with their names."""
@@ -100,16 +102,21 @@ class _Losses:
 
 def _check_lost_writes(run: Run, options: Options) -> Finding:
     """The final value of a key is older than an acknowledged write, an appended element is missing from the final list,
-    or the store itself reports conflicts that it resolved by dropping writes."""
+    the store's revision has gone back, or the store itself reports conflicts that it resolved by dropping writes."""
     losses, readers = _Losses(), FinalReaders(run.operations)
     _judge_registers(run, readers, losses)
     _judge_lists(run, readers, losses)
+    undone = rolled_back(run)
+    for number in sorted(undone.keys() - set(losses.lost)):
+        losses.add(0, [(undone[number], (number,))])
+    losses.looked_at = max(losses.looked_at, len(losses.lost))
     for name, writes in _conflicts(run.finals.get("conflicts") or ()):
         losses.looked_at += writes
         losses.dropped += writes
         losses.violations.append((f'the store reports that it dropped {writes} writes to "{name}" in a conflict', ()))
     finding = _finding_of_losses(run, losses, options.values.get("atMost") or 0)
-    return with_left_out(_unless_silent(finding, readers), [LeftOut.NO_FINAL_VALUE] * losses.unjudged)
+    left_out = [LeftOut.NO_FINAL_VALUE] * losses.unjudged + [LeftOut.OVERWRITTEN] * losses.replaced
+    return with_left_out(_unless_silent(finding, readers), left_out)
 
 
 def _finding_of_losses(run: Run, losses: _Losses, most: int) -> Finding:
@@ -153,7 +160,12 @@ def _judge_registers(run: Run, readers: FinalReaders, losses: _Losses) -> None:
         if acknowledged and history[acknowledged[0]].workload in run.meta.own_clients:
             _judge_own_register(history, name, key, acknowledged, readers.answers.get(name, ()), losses)
         elif acknowledged and (last := _final_value(history, key, name, finals)) is not None:
-            losses.add(len(acknowledged), list(_find_lost_writes(history, name, key, last, acknowledged)))
+            found = list(_find_lost_writes(history, name, key, last, acknowledged))
+            judged = set(acknowledged)
+            if run.meta.engine in WITHOUT_ONE_REVISION:
+                judged &= _ancestors(history, key, last[0]) | {numbers[0] for _, numbers in found}
+            losses.add(len(judged), found)
+            losses.replaced += len(acknowledged) - len(judged)
         else:
             losses.unjudged += len(acknowledged)
 

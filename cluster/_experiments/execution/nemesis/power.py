@@ -51,7 +51,7 @@ async def cut_power(act: ActionContext, machines: Sequence[str], cut: PowerCut) 
         await end_pauses(act, machines)
     else:
         for machine in machines:
-            await world.poweroff(machine)
+            await world.poweroff(machine, cut)
     act.observer.note_power_cut(machines)
 
     async def undo() -> None:

@@ -12,6 +12,13 @@ from cluster._experiments.scenario.upstream import wipe_refusal
 from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import KillAfter
 
+_LOSSES = {
+    "keep": "",
+    "synced": " (unsynced writes are lost)",
+    "torn": " (unsynced writes are torn)",
+    "wipe": " (its disk is lost)",
+}
+
 
 async def _targets_and_wipe(act: ActionContext) -> tuple[tuple[str, ...], bool]:
     """Returns the hosts, and whether their disks are to be wiped. Raises UsageError if one of those is etcd's."""
@@ -26,16 +33,15 @@ async def kill(act: ActionContext) -> ActionResult:
     targets, wipe = await _targets_and_wipe(act)
     hits = await act.hosts_in(targets, ("running", "paused"), "ended")
     act.context.holds.forget(host for host, _, was_up, _ in hits if was_up)
-    hold = act.context.holds.take(targets)
+    hold, disk = act.context.holds.take(targets), act.arg("disk")
     for host in targets:
-        await act.context.world.crash(host, lose_unsynced=act.arg("disk") == "synced")
+        await act.context.world.crash(host, lose_unsynced=disk == "synced", keep_unsynced=disk == "keep")
 
     async def undo() -> None:
         act.context.holds.release(hold)
         await restart_stopped(act.context, targets, wipe=wipe)
 
-    loss = {"keep": "", "synced": " (unsynced writes are lost)", "wipe": " (its disk is lost)"}[act.arg("disk")]
-    name = f"kill {act.listed(targets)}{loss}"
+    name = f"kill {act.listed(targets)}{_LOSSES[disk]}"
     return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo, wipes=wipe)
 
 
@@ -92,14 +98,14 @@ async def crash_loop(act: ActionContext) -> ActionResult:
     async def loop(host: str) -> None:
         while True:
             if host not in act.context.holds:
-                await world.crash(host)
+                await world.crash(host, keep_unsynced=True)
                 await world.restart(host)
             await asyncio.sleep(up)
 
     hits = await act.hosts_in(targets, ("running", "paused"), "ended")
     act.context.holds.forget(host for host, _, was_up, _ in hits if was_up)
     for host in targets:
-        await world.crash(host)
+        await world.crash(host, keep_unsynced=True)
     tasks = [asyncio.get_running_loop().create_task(loop(host)) for host in targets]
 
     async def undo() -> None:

@@ -88,9 +88,11 @@ async def _add_rule(act: ActionContext, result: ActionResult, workers: Sequence[
 async def _end_containers(act: ActionContext, result: ActionResult, workers: Sequence[str]) -> None:
     """Ends the containers of workers, and treats their volumes as the field `disk` says."""
     cut = PowerCut("lost" if act.arg("disk") == "synced" else "kept")
+    if act.arg("disk") == "torn":
+        cut = PowerCut("any", seed=act.rng.getrandbits(32))
     losses = [loss for worker in workers for loss in await act.context.world.poweroff(worker, cut)]
     act.observer.note_power_cut(workers)
-    result.losses = [each for each in losses if cut.unsynced == "lost" or each.bytes or each.names]
+    result.losses = [each for each in losses if cut.unsynced != "kept" or each.bytes or each.names]
     await end_pauses(act, workers)
     if act.arg("disk") == "wipe":
         result.container_rules = await act.install_rules([replace(containers.WIPE, src=tuple(workers))])

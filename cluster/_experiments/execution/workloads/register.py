@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import itertools
+from collections.abc import Iterator
 from functools import partial
 from typing import Any
 
@@ -16,7 +18,27 @@ PREFIX = "/experiments/"
 
 
 async def run_client(client: WorkloadClient) -> None:
-    await generate(client, on_store(client))
+    perform, context = on_store(client), client.context
+    if context.spec.engine == "eventual" and any(check.check == "lost-writes" for check in context.scenario.checks):
+        perform = partial(_with_own_keys, client, perform, itertools.cycle((True, False)))
+    await generate(client, perform)
+
+
+async def _with_own_keys(
+    client: WorkloadClient,
+    perform: Perform,
+    turns: Iterator[bool],
+    kind: Kind | DatatypeKind,
+    key: str,
+    value: Any,
+    mode: str,
+) -> OperationResult | None:
+    """Sends every other write to a key of its own. Where replicas have no common revision, the next write to the same
+    key would hide its loss."""
+    if kind == "write" and next(turns):
+        key = f"{key}-{value}"
+        client.context.log.written_once.append(key)
+    return await perform(kind, key, value, mode)
 
 
 def on_store(client: WorkloadClient) -> Perform:

@@ -35,7 +35,7 @@ class Scene:
         self.rng = act.rng
         self.timeout = max(member.config.election for member in inspector.members.values())
         self.hits: list[tuple[str, str, int, int]] = []
-        self._tears = act.arg("disk") == "keep"
+        self._tears = act.arg("disk") != "synced"
         self._rules: list[str] = []
         self._reserved: list[str] = []
         self._stopped: list[str] = []
