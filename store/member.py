@@ -30,6 +30,7 @@ from store.raft.config import Config as RaftConfig
 from store.raft.messages import Entry, InstallSnapshot, Message, SnapshotMeta
 from store.raft.node import Node, NotLeaderError, Ready, Role, RoleChange, Stored
 from store.raft.state import LEADER
+from store.server.switches import Switches, is_ignored
 from store.server.admin_service import AdminService
 from store.server.fatal_errors import halt_on_disk_error, report_refusal
 from store.server.kv_service import KVService
@@ -74,7 +75,7 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
         receive = Connections(host, config.members, config.retransmit, receive).receive
     for kind in codec.RAFT_KINDS:
         rpc.serve_cast(kind, receive)
-    KVService(config, member).register(rpc)
+    KVService(config, member, Switches(host, config, member, member.node)).register(rpc)
     watches.register(rpc)
     AdminService(host, config, member, member.node, storage).register(rpc)
     with halt_on_disk_error(host, "disk-failed"):
@@ -157,7 +158,10 @@ class Member:
             peer = self._peers[envelope.src] = fnmatchcase(envelope.src, self.config.peers)
         if not peer:
             return
-        self._messages.append(codec.message_of(envelope.kind, envelope.src, self.host.name, envelope.body))
+        message = codec.message_of(envelope.kind, envelope.src, self.host.name, envelope.body)
+        if is_ignored(self.host, message):
+            return
+        self._messages.append(message)
         if not self._turn_scheduled:
             self._turn_scheduled = True
             self._bus.defer(self._turn)
@@ -400,6 +404,8 @@ class Member:
             batch = waiting.pop(entry.index)
             if entry.kind or not entry.data:
                 results = []
+                if not entry.kind and entry.term == self._leads and self.host.is_disabled("leader-state"):
+                    machine.load(StateMachine().dump())
             elif batch is not None and batch.term == entry.term:
                 results = machine.apply(batch.operations)
             else:

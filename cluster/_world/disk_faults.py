@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass
 from random import Random
 
@@ -55,15 +55,18 @@ class DiskFaultInjector:
     now: Callable[[], float]
     rng: Random
     hindrances: Hindrances | None = None
+    disabled: Container[str] = ()
+    """The mechanisms that a control run has switched off."""
 
     def any(self) -> bool:
-        return bool(self.rules.rules) and bool(self._rules())
+        return "syncs" in self.disabled or (bool(self.rules.rules) and bool(self._rules()))
 
     def effect_on_sync(self, file: str) -> DiskFaultEffect:
         """On one sync of `file`, which counts as evidence."""
-        if not self.rules.rules:
+        is_ignored = "syncs" in self.disabled
+        if not self.rules.rules and not is_ignored:
             return NO_DISK_FAULT
-        acting: dict[str, float] = {}
+        acting: dict[str, float] = {"lie": 0.0} if is_ignored else {}
         for rule in self._rules():
             if rule.matches_kind(file):
                 hit = self.rng.random() < rule.probability

@@ -19,6 +19,7 @@ from store.server import commands
 from store.server.commands import UPDATE
 from store.server.interface import RaftMember
 from store.server.pending import Operation, PendingRead, Proposal
+from store.server.switches import Switches
 
 READ_MODES = commands.READ_MODES
 MAX_ANSWER_BYTES = 32 << 20
@@ -32,7 +33,8 @@ def names_term(body: list[Any], term: int | None) -> bool:
 
 
 class KVService:
-    def __init__(self, config: Config, member: RaftMember) -> None:
+    def __init__(self, config: Config, member: RaftMember, switches: Switches | None = None) -> None:
+        self._switches = switches
         self._config = config
         self._member = member
 
@@ -45,6 +47,12 @@ class KVService:
         rpc.serve_batch("store.lease.ttl", self._read_handler(commands.check_ttl, self._ttl))
         rpc.serve_batch("store.lease.list", self._read_handler(lambda body: None, self._leases))
         rpc.serve("store.hash", self.hash)
+
+    def _is_mute(self) -> bool:
+        return self._switches is not None and self._switches.is_mute()
+
+    def _goes_without(self, quorum: str) -> bool:
+        return self._switches is not None and self._switches.goes_without(quorum)
 
     # ── writes ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -59,14 +67,16 @@ class KVService:
             if guard.is_duplicate(src, batch.boot, batch.id):
                 mark("write-repeated")
                 return
-            term = guard.leading_term()
+            if self._is_mute():
+                return
+            term, is_alone = guard.leading_term(), self._goes_without("quorums")
             limit = self._config.max_request_bytes
             operations: list[Operation] = []
             places: list[int] = []
             for place, body in enumerate(batch.bodies):
                 try:
                     check(body)
-                    if not names_term(body, term):
+                    if not names_term(body, term) and not is_alone:
                         raise guard.reject(body[0])
                     if code == PUT:
                         size = len(body[2]) + len(body[3])
@@ -81,7 +91,9 @@ class KVService:
                     body.insert(0, code)
                     operations.append(body)
                     places.append(place)
-            if operations:
+            if is_alone:
+                Proposal(operations, places, batch).resolve(self._member.machine.apply(operations))
+            elif operations:
                 try:
                     self._member.propose(Proposal(operations, places, batch, batch.deadline))
                 except StatusError as error:
@@ -98,12 +110,15 @@ class KVService:
     def range(self, batch: RequestBatch) -> None:
         """Serializable reads are answered at once; the others wait, together, until it is certain that this member
         leads."""
+        if self._is_mute():
+            return
+        is_alone = self._goes_without("read-quorum") or self._goes_without("quorums")
         waiting: dict[str, list[int]] = {}
         check, read = commands.check_range, self._range
         for place, body in enumerate(batch.bodies):
             try:
                 check(body)
-                if body[0] == "serializable":
+                if body[0] == "serializable" or is_alone:
                     batch.ok(place, read(body))
                 else:
                     waiting.setdefault(body[0], []).append(place)

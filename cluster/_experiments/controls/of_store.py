@@ -1,19 +1,196 @@
-"""The controls of the checks of Capstan's store."""
+"""The controls of the checks of Capstan's store.
+
+A check gets the controls of those mechanisms that the run has called on. Losing a follower needs no election, for
+example, and a right experiment on it must not become unknown for holding without elections.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import math
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.controls.control import Control
+from cluster._experiments.checkers.clients.requests import ALWAYS
+from cluster._experiments.checkers.fault_windows import counted_windows, partitions, side_of
+from cluster._experiments.controls.control import AWAIT, Control, switching_off
+from cluster._experiments.controls.store_demands import Demands
 from cluster._experiments.history.run import Run
-from cluster._experiments.scenario.model import CheckSpec, Scenario
+from cluster._experiments.scenario.model import CheckSpec, Condition, Scenario
 
-CONTROLS: Mapping[str, Sequence[Control]] = {}
-"""All the controls that each check may get, for the manual."""
-NO_CONTROL: Mapping[str, str] = {}
-"""For each check without a control, the end of the sentence "It has no control, because"."""
+SYNCS = switching_off("syncs", "when disks ignore syncs", "syncs")
+READ_QUORUM = switching_off("read-quorum", "when a member without a quorum answers reads", "the quorum of reads")
+QUORUMS = switching_off("quorums", "when a member without a quorum serves its clients", "quorums")
+ELECTIONS = switching_off("elections", "when the store elects no new leader", "the store's elections")
+LEADER_STATE = switching_off("leader-state", "when a new leader begins without data", "a change of the store's leader")
+RESTART = replace(LEADER_STATE, tests="a restart of the store, but not its syncs")
+CATCHING_UP = switching_off("catching-up", "when members never get the writes that they missed", "catching up")
+TOLERANCE = switching_off("fault-tolerance", "when the store needs all its members to answer", "the loss of a member")
+RESUMPTION = switching_off("watch-resumption", "when a broken watch starts over", "the resumption of watches")
+
+Choice = Callable[[Scenario, CheckSpec, Demands], Iterator[Control]]
 
 
 def controls(scenario: Scenario, check: CheckSpec, finding: Finding, run: Run) -> Sequence[Control]:
-    return CONTROLS.get(check.check, ())
+    if check.check not in _CHOICES or finding.about == "application":
+        return ()
+    if run.meta.engine not in ("raft", "eventual") or scenario.shape.replace or run.members:
+        return ()  # etcd, raftos and a student's code have no switches, and a federation has several stores
+    choose, possible = _CHOICES[check.check]
+    keys, demands = {control.key for control in possible}, Demands(run)
+    if len(demands.members) == 1:
+        keys.discard(ELECTIONS.key)  # it needs no vote
+    return [control for control in choose(scenario, check, demands) if control.key in keys]
+
+
+# ── data ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _of_data(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    if demands.needs_syncs and demands.has_writes(0.0, math.inf):
+        yield SYNCS
+    if demands.strands_clients and demands.run.meta.engine == "raft":
+        yield from (READ_QUORUM, QUORUMS)
+    if not demands.needs_syncs and any(demands.has_writes(0.0, time) for time in demands.elections):
+        yield RESTART if demands.stops_all else LEADER_STATE
+
+
+def _of_consistency(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    """A claim about both sides of a partition has to fail when the sides go their own ways, whatever else it tests."""
+    is_divided = any(outage.is_cut for outage in demands.outages)
+    if is_divided and demands.run.meta.engine == "eventual":
+        yield CATCHING_UP
+    elif is_divided and _claims_cap_from_outside(scenario, demands.run):
+        yield READ_QUORUM
+    else:
+        yield from _of_data(scenario, check, demands)
+
+
+def _claims_cap_from_outside(scenario: Scenario, run: Run) -> bool:
+    """Returns whether a scenario demands answers during a partition, and has no client on any of its sides."""
+    if any(fault.targets for fault in partitions(run)) or any(side_of(run, o) for o in run.operations):
+        return False
+    return any(each.check == "availability" and each.options.get("during") == "partition" for each in scenario.checks)
+
+
+def _of_replicas(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    if any(demands.has_writes(outage.since, outage.until) for outage in demands.long_outages(ALWAYS)):
+        yield CATCHING_UP
+    if any(demands.has_writes(0.0, time) for time in demands.elections) and len(demands.members) > 1:
+        yield LEADER_STATE
+
+
+def _of_staleness(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    if demands.run.meta.engine == "raft" and not _counts_local_reads(scenario, check):
+        if demands.strands_clients and check.options.get("site") in (None, "", "minority"):
+            yield READ_QUORUM
+    elif check.options.get("during", "all") in ("all", "aftermath") and not check.options.get("site"):
+        yield from _of_replicas(scenario, check, demands)
+
+
+def _of_watches(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    if demands.run.marks.counts.get("store-watch-broken") and scenario.shape.only == "store":
+        yield RESUMPTION
+
+
+# ── answers ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _of_availability(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    if check.options.get("atMost") is None:
+        yield from _of_answers(scenario, check, demands)
+    elif demands.run.meta.engine == "raft":
+        if demands.strands_clients or any(map(demands.leaves_a_minority, demands.long_outages(ALWAYS))):
+            yield QUORUMS
+
+
+def _of_answers(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    windows = counted_windows(demands.run, check.options.get("during", "all"))
+    if _counts_local_reads(scenario, check) and demands.run.meta.engine == "raft":
+        if check.options.get("site") == "minority" and demands.long_outages(windows):
+            yield TOLERANCE  # elsewhere a follower goes on answering them
+        return
+    if any(time < end for time in demands.elections for _, end in windows):
+        yield ELECTIONS
+    if any(demands.has_writes(outage.since, outage.until) for outage in demands.long_outages(windows)):
+        yield TOLERANCE
+
+
+def _of_latency(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    """Without elections requests are refused, which `latency` leaves out."""
+    is_of_the_tail = check.options.get("percentile", 99) >= 90
+    if is_of_the_tail or check.options.get("during") in ("fault", "partition"):
+        yield from _of_answers(scenario, check, demands)
+
+
+def _counts_local_reads(scenario: Scenario, check: CheckSpec) -> bool:
+    if mode := check.options.get("mode"):
+        return bool(mode == "serializable")
+    if check.options.get("kind") not in (None, "", "read"):
+        return False
+    chosen = (each for each in scenario.workloads if check.options.get("workload") in (None, "", each.name or each.type))
+    return any(each.reads == "serializable" for each in chosen)
+
+
+# ── leaders and conditions ───────────────────────────────────────────────────────────────────────────────────
+
+
+def _of_recovery(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    if demands.elections:
+        yield ELECTIONS
+
+
+def _of_failover(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    if check.options.get("role", "store") == "store" and not check.options.get("workload"):
+        yield ELECTIONS
+
+
+def _of_steady_state(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    for condition in scenario.steady.conditions:
+        yield from _of_condition(condition, math.inf, demands)
+
+
+def _of_await(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    step = check.options["step"]
+    condition = step.args["condition"]
+    time = max((m.time for m in demands.run.moments if (m.role, m.place) == (AWAIT, step.place)), default=0.0)
+    if step.args.get("expect") != "never":
+        yield from _of_condition(condition, time, demands)
+    elif (condition.subject, condition.predicate, condition.negated) == ("store", "is writable", False):
+        if any(map(demands.leaves_a_minority, demands.long_outages([(time - step.within, time)]))):
+            yield QUORUMS
+
+
+def _of_condition(condition: Condition, time: float, demands: Demands) -> Iterator[Control]:
+    """Yields the controls of a condition that has held at this time."""
+    if condition.negated:
+        return
+    is_of_leader = (condition.subject, condition.name, condition.predicate) == ("role", "leader:store", "changed")
+    predicate = condition.predicate if condition.subject == "store" else ""
+    if is_of_leader or predicate in ("has a leader", "is writable", "is whole"):
+        if any(election <= time for election in demands.elections):
+            yield ELECTIONS
+    if predicate == "is whole" and any(demands.has_writes(o.since, o.until) for o in demands.outages if o.until <= time):
+        yield CATCHING_UP
+
+
+_OF_READS = (SYNCS, READ_QUORUM, LEADER_STATE)
+_OF_WRITES = (SYNCS, QUORUMS, LEADER_STATE)
+_CHOICES: Mapping[str, tuple[Choice, Sequence[Control]]] = {
+    "linearizable": (_of_consistency, (SYNCS, READ_QUORUM, QUORUMS, LEADER_STATE, CATCHING_UP)),
+    **dict.fromkeys("lost-writes list-append serializable-sessions monotonic-reads read-your-writes monotonic-writes writes-follow-reads lock-exclusive lease-not-early watch-complete watch-resumable phantom-writes duplicated-writes one-leader-per-term term-never-back commit-never-back leader-completeness log-matching-from-journal raft-safety answers-fit leases-fit watches-fit".split(), (_of_data, _OF_WRITES)),
+    "staleness": (_of_staleness, (READ_QUORUM, CATCHING_UP)),
+    "converged": (_of_replicas, (CATCHING_UP, LEADER_STATE)),
+    "watch-order": (_of_watches, (RESUMPTION,)),
+    "availability": (_of_availability, (ELECTIONS, TOLERANCE, QUORUMS)),
+    "latency": (_of_latency, (TOLERANCE,)),
+    "failover": (_of_failover, (ELECTIONS,)),
+    "store-recovers": (_of_recovery, (ELECTIONS,)),
+    "steady-state": (_of_steady_state, (ELECTIONS, CATCHING_UP)),
+    AWAIT: (_of_await, (ELECTIONS, CATCHING_UP, QUORUMS)),
+}
+"""For each check, how its controls are chosen, and those among them that turn it red nearly always."""
+CONTROLS: Mapping[str, Sequence[Control]] = {name: possible for name, (_, possible) in _CHOICES.items()}
+"""All the controls that each check may get, for the manual."""
+NO_CONTROL: Mapping[str, str] = {}
+"""For each check without a control, the end of the sentence "It has no control, because"."""

@@ -5,6 +5,13 @@ from __future__ import annotations
 MECHANISMS: dict[str, str] = {
     # the store and its disks
     "syncs": "Disks ignore syncs.",
+    "read-quorum": "A member of the store that has no leader answers reads from its own state.",
+    "quorums": "A member of the store that has no leader answers reads and takes writes by itself.",
+    "elections": "No candidate of the store gets a vote.",
+    "leader-state": "A new leader of the store begins with an empty state.",
+    "catching-up": "A member of the store never gets the writes that it has missed.",
+    "fault-tolerance": "A member of the store does not answer while it misses another.",
+    "watch-resumption": "A client's broken watch of the store begins again at its first revision.",
     # controllers and Leases
     # the scheduler, kubelets, proxies, apiservers and federations
     "scheduler": "The scheduler binds no pods.",

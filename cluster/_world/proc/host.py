@@ -121,7 +121,7 @@ def build_host(
     network.attach(bus.loop)
     journal.attach(bus.loop)
     scope = (network.rules, name, settings["machine"], network.time)
-    disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"), bus.hindrances)
+    disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"), bus.hindrances, network.disabled)
     disk = ProcDisk(Path(settings["data"]), in_thread=settings["sync_in_thread"], rules=disk_faults)
 
     def note(event: str, data: Mapping[str, Any]) -> None:
@@ -147,6 +147,6 @@ def build_host(
         power=power,
         cut_from=network.cut_from,
         is_disabled=network.disabled.__contains__,
-        faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), bus.hindrances),
+        faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), bus.hindrances, network.disabled),
     )
     return HostHandle(host, bus, disk, journal, network)

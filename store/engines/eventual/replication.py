@@ -65,6 +65,7 @@ class Replicator:
                     member.host.note("hints-lost", {"peer": peer})
                 self._queues[peer] = PeerQueue(peer, hints or ())
         member.on_write = self.queue_keys
+        member.misses_peer = lambda: any(queue.silent for queue in self._queues.values())
         member.hints = lambda: {queue.peer: len(queue.keys) for queue in self._queues.values()}
         rpc.serve_fast("eventual.push", self._on_push)
         rpc.serve_fast("eventual.tree", self._on_tree)
@@ -93,6 +94,8 @@ class Replicator:
         queue = self._queues.get(request.src)
         if queue is None:
             raise StatusError("Forbidden", f"{request.src} is no member")
+        if self._has_given_up(queue):
+            raise StatusError("ServiceUnavailable", f"{request.src} has been away")
         body = request.body
         if type(body) is not list or len(body) != 2 or type(body[0]) is not int:
             raise StatusError("BadRequest", "malformed: expected a revision and a payload")
@@ -100,6 +103,9 @@ class Replicator:
         if queue.silent:
             queue.waker.set()  # it is reachable again
         return body[1]
+
+    def _has_given_up(self, queue: PeerQueue) -> bool:
+        return queue.silent and self._member.host.is_disabled("catching-up")
 
     def _note_revision(self, revision: int) -> None:
         self._member.replica.highest_peer_revision = max(self._member.replica.highest_peer_revision, revision)
@@ -157,6 +163,8 @@ class Replicator:
         rng, config = self._member.host.rng, self._config
         due = self._loop.time() + config.gossip * rng.random()
         while True:
+            if self._has_given_up(queue):
+                await self._loop.create_future()
             if not queue.keys or queue.silent:
                 await self._wait_until(queue, due)
             try:

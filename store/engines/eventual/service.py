@@ -51,7 +51,12 @@ class EventualService:
 
     # ── requests ─────────────────────────────────────────────────────────────────────────────────────────────
 
+    def _is_mute(self) -> bool:
+        return self._member.host.is_disabled("fault-tolerance") and self._member.misses_peer()
+
     def range(self, request: Request, answer: Responder) -> None:
+        if self._is_mute():
+            return
         commands.check_range(request.body)
 
         def read() -> None:
@@ -75,6 +80,8 @@ class EventualService:
         self._member.when_durable(guarded)
 
     def write(self, request: Request, answer: Responder) -> None:
+        if self._is_mute():
+            return
         kind = request.kind
         WRITE_OPERATIONS[kind][1](request.body)
         txn = txn_of(kind, request.body)
