@@ -30,7 +30,6 @@ from store.raft.config import Config as RaftConfig
 from store.raft.messages import Entry, InstallSnapshot, Message, SnapshotMeta
 from store.raft.node import Node, NotLeaderError, Ready, Role, RoleChange, Stored
 from store.raft.state import LEADER
-from store.server.switches import Switches, is_ignored
 from store.server.admin_service import AdminService
 from store.server.fatal_errors import halt_on_disk_error, report_refusal
 from store.server.kv_service import KVService
@@ -39,6 +38,7 @@ from store.server.pending import Operation, PendingRead, PendingRequests, Propos
 from store.server.snapshotter import Snapshotter
 from store.server.state_machine import StateMachine
 from store.server.storage import RecoveredState, Storage
+from store.server.switches import Switches, is_ignored
 from store.server.term_guard import TermGuard
 from store.server.trace import LogPositionTrace
 from store.server.watch_service import WatchService

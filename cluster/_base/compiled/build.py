@@ -34,7 +34,7 @@ CORES = {
     "store/mvcc": "history leases lessor rows space transactions watchers",
     "store/raft": "adaptive_timeout confchange config decisions election follower leader log messages node "
     "progress quorum read_index state",
-    "store/server": "admin_service commands kv_service maintenance pending sessions snapshotter "
+    "store/server": "admin_service commands kv_service maintenance pending sessions snapshotter switches "
     "state_machine storage term_guard watch_service",
     "store/wal": "format log records",
 }

@@ -94,6 +94,11 @@ def _check_steady_state(run: Run, _: Options) -> Finding:
 
 def _check_converged(run: Run, _: Options) -> Finding:
     replicas: Mapping[str, Mapping[str, object]] = run.finals.get("store") or {}
+    # A member with a new disk is refused until it is replaced, and a fault from before the run may still hold one back.
+    is_excused = run.meta.left_in_force or any(fault.did("wiped") for fault in run.strikes)
+    if (behind := run.finals.get("behind")) and not is_excused:
+        text = "; ".join(f"{name} has not caught up, and stays at revision {at}" for name, at in behind.items())
+        return Finding("converged", "violated", text, len(replicas) + len(behind), hosts=tuple(behind))
     if len(replicas) < 2:
         return nothing_to_check("converged", "final states of two or more replicas")
     sentences = [

@@ -48,11 +48,34 @@ def controls(scenario: Scenario, check: CheckSpec, finding: Finding, run: Run) -
 
 def _of_data(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
     if demands.needs_syncs and demands.has_writes(0.0, math.inf):
-        yield SYNCS
+        # Without one order of revisions, most checks see a loss only if a read comes before the next write.
+        yield replace(SYNCS, decides=demands.run.meta.engine == "raft" or check.check == "lost-writes")
     if demands.strands_clients and demands.run.meta.engine == "raft":
         yield from (READ_QUORUM, QUORUMS)
     if not demands.needs_syncs and any(demands.has_writes(0.0, time) for time in demands.elections):
         yield RESTART if demands.stops_all else LEADER_STATE
+
+
+def _of_durability(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    """An experiment that any store would pass may be meant that way. It is told so, and stays green."""
+    if found := list(_of_data(scenario, check, demands)):
+        yield from found
+    elif demands.stops_all or any(fault.did("unsynced lost") for fault in demands.run.strikes):
+        yield replace(SYNCS, decides=False)
+    elif demands.outages and demands.run.meta.engine == "raft":
+        yield replace(LEADER_STATE, decides=False)
+
+
+def _of_locks(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    """A second holder has to come while the first still holds the lock, which a single fault leaves to chance."""
+    for control in _of_data(scenario, check, demands):
+        yield replace(control, decides=False)
+
+
+def _of_terms(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
+    """The term of the steady state is on the disks already. Two more are needed to see one go back."""
+    if demands.needs_syncs and len(demands.elections) > 2:
+        yield replace(SYNCS, decides=False)
 
 
 def _of_consistency(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
@@ -63,7 +86,7 @@ def _of_consistency(scenario: Scenario, check: CheckSpec, demands: Demands) -> I
     elif is_divided and _claims_cap_from_outside(scenario, demands.run):
         yield READ_QUORUM
     else:
-        yield from _of_data(scenario, check, demands)
+        yield from _of_durability(scenario, check, demands)
 
 
 def _claims_cap_from_outside(scenario: Scenario, run: Run) -> bool:
@@ -128,7 +151,9 @@ def _counts_local_reads(scenario: Scenario, check: CheckSpec) -> bool:
         return bool(mode == "serializable")
     if check.options.get("kind") not in (None, "", "read"):
         return False
-    chosen = (each for each in scenario.workloads if check.options.get("workload") in (None, "", each.name or each.type))
+    chosen = (
+        each for each in scenario.workloads if check.options.get("workload") in (None, "", each.name or each.type)
+    )
     return any(each.reads == "serializable" for each in chosen)
 
 
@@ -170,15 +195,24 @@ def _of_condition(condition: Condition, time: float, demands: Demands) -> Iterat
     if is_of_leader or predicate in ("has a leader", "is writable", "is whole"):
         if any(election <= time for election in demands.elections):
             yield ELECTIONS
-    if predicate == "is whole" and any(demands.has_writes(o.since, o.until) for o in demands.outages if o.until <= time):
+    if predicate == "is whole" and any(
+        demands.has_writes(o.since, o.until) for o in demands.outages if o.until <= time
+    ):
         yield CATCHING_UP
 
 
-_OF_READS = (SYNCS, READ_QUORUM, LEADER_STATE)
+_SESSIONS = ("serializable-sessions", "monotonic-reads", "read-your-writes", "monotonic-writes", "writes-follow-reads")
 _OF_WRITES = (SYNCS, QUORUMS, LEADER_STATE)
 _CHOICES: Mapping[str, tuple[Choice, Sequence[Control]]] = {
     "linearizable": (_of_consistency, (SYNCS, READ_QUORUM, QUORUMS, LEADER_STATE, CATCHING_UP)),
-    **dict.fromkeys("lost-writes list-append serializable-sessions monotonic-reads read-your-writes monotonic-writes writes-follow-reads lock-exclusive lease-not-early watch-complete watch-resumable phantom-writes duplicated-writes one-leader-per-term term-never-back commit-never-back leader-completeness log-matching-from-journal raft-safety answers-fit leases-fit watches-fit".split(), (_of_data, _OF_WRITES)),
+    "lost-writes": (_of_durability, _OF_WRITES),
+    "list-append": (_of_consistency, _OF_WRITES),
+    "lease-not-early": (_of_data, _OF_WRITES),
+    "lock-exclusive": (_of_locks, (QUORUMS, LEADER_STATE)),
+    **dict.fromkeys((*_SESSIONS, "watch-complete", "raft-safety"), (_of_data, (SYNCS, LEADER_STATE))),
+    "leader-completeness": (_of_data, (SYNCS,)),
+    "term-never-back": (_of_terms, (SYNCS,)),
+    "log-matching-from-journal": (_of_data, (QUORUMS, LEADER_STATE)),
     "staleness": (_of_staleness, (READ_QUORUM, CATCHING_UP)),
     "converged": (_of_replicas, (CATCHING_UP, LEADER_STATE)),
     "watch-order": (_of_watches, (RESUMPTION,)),
@@ -192,5 +226,13 @@ _CHOICES: Mapping[str, tuple[Choice, Sequence[Control]]] = {
 """For each check, how its controls are chosen, and those among them that turn it red nearly always."""
 CONTROLS: Mapping[str, Sequence[Control]] = {name: possible for name, (_, possible) in _CHOICES.items()}
 """All the controls that each check may get, for the manual."""
-NO_CONTROL: Mapping[str, str] = {}
+NO_CONTROL: Mapping[str, str] = {
+    "one-leader-per-term": "only a rare race between two candidates can violate it",
+    "commit-never-back": "a member stops before it would take a commit back",
+    "removed-never-leads": "no voter would elect a removed member, whichever mechanism is off",
+    "phantom-writes": "only a rare race between a refusal and a commit can violate it in Capstan's store",
+    "duplicated-writes": "only a late copy of a write at a restarted leader can violate it in Capstan's store",
+    "watch-resumable": "only a rare race between a watch and a compaction can violate it",
+    **dict.fromkeys(("answers-fit", "leases-fit", "watches-fit"), "`raft-safety` ends a run with a broken store first"),
+}
 """For each check without a control, the end of the sentence "It has no control, because"."""

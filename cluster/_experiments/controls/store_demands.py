@@ -89,7 +89,9 @@ class Demands:
         return any(o.kind not in ("read", "keepalive") and o.result is not False for o in answered)
 
     def _between(self, since: float, until: float) -> Iterator[Operation]:
-        of_store = (o for o in self.run.operations if not o.asks_service and o.workload not in self.run.meta.own_clients)
+        of_store = (
+            o for o in self.run.operations if not o.asks_service and o.workload not in self.run.meta.own_clients
+        )
         return (o for o in of_store if since <= o.start < until)
 
     def _outages_by(self, effect: Effect) -> Iterator[Outage]:

@@ -21,11 +21,13 @@ REQUEST_TIMEOUT = 1.0
 async def collect(context: RunContext) -> dict[str, Any]:
     """Returns {"store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "keys": {key: value},
     "conflicts": [...]}. Only the engine `eventual` has "conflicts". If the keys cannot be read, "problem" says why. If
-    the replicas differ, "differences" names keys in which they do."""
+    the replicas differ, "differences" names keys in which they do. "behind" has those that do not catch up."""
     replicas, unanswered = await _replicas(context)
     found: dict[str, Any] = {"store": replicas}
     if unanswered:
         found["unanswered"] = unanswered
+        if context.spec.engine == "raft" and replicas:
+            found["behind"] = await _behind(context, list(unanswered), max(r["revision"] for r in replicas.values()))
     if context.spec.engine in ("raft", "etcd") and len({row["hash"] for row in replicas.values()}) > 1:
         found |= await _differences(context, replicas)
     store = await context.store()
@@ -58,6 +60,20 @@ async def _replicas(context: RunContext) -> tuple[dict[str, Any], dict[str, str]
         if (not unanswered and (etcd or len(hashes) == 1)) or loop.time() >= end:
             return seen, unanswered
         await asyncio.sleep(POLL_INTERVAL)
+
+
+async def _behind(context: RunContext, members: list[str], revision: int) -> dict[str, int]:
+    """Returns the revision of each of these members that runs, and still does not reach this one."""
+    await asyncio.sleep(REQUEST_TIMEOUT)
+    store, found = await context.store(), {}
+    for member in members:
+        try:
+            status = await store.status(member, timeout=REQUEST_TIMEOUT)
+        except StatusError:
+            continue
+        if status.revision < revision:
+            found[member] = status.revision
+    return found
 
 
 async def _hashes(context: RunContext) -> tuple[dict[str, Any], dict[str, str]]:

@@ -443,7 +443,9 @@ def make_host(
 
     mine = (network.rules, host.name, host.machine.name, network.true_time)
     boot.hindrances = Hindrances(note_hindrance, network.true_time)
-    boot.disk = SimDisk(host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng, boot.hindrances, network.disabled))
+    boot.disk = SimDisk(
+        host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng, boot.hindrances, network.disabled)
+    )
     return Host(
         name=host.name,
         machine=host.machine.name,

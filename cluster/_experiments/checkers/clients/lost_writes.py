@@ -12,7 +12,7 @@ from typing import Any
 from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, Needs, summarize
 from cluster._experiments.checkers.clients.final_readers import FinalRead, FinalReaders, some_names
 from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
-from cluster._experiments.checkers.clients.rollbacks import WITHOUT_ONE_REVISION, rolled_back
+from cluster._experiments.checkers.clients.rollbacks import WITHOUT_ONE_REVISION, final_revision, rolled_back
 from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
@@ -166,6 +166,8 @@ def _judge_registers(run: Run, readers: FinalReaders, losses: _Losses) -> None:
                 judged &= _ancestors(history, key, last[0]) | {numbers[0] for _, numbers in found}
             losses.add(len(judged), found)
             losses.replaced += len(acknowledged) - len(judged)
+        elif final_revision(run) < NEVER and all(history[n].revision for n in acknowledged):
+            losses.looked_at += len(acknowledged)  # by their revisions
         else:
             losses.unjudged += len(acknowledged)
 

@@ -20,7 +20,7 @@ def rolled_back(run: Run) -> dict[int, str]:
         return {}
     writes = [(n, o) for n, o in enumerate(run.operations) if _took_a_revision(run, o)]
     by_start = sorted((o for _, o in writes), key=lambda o: o.start)
-    kept = _final_revision(run)
+    kept = final_revision(run)
     witness: Operation | None = None
     found = {}
     for number, write in sorted(writes, key=lambda pair: -pair[1].end):
@@ -34,8 +34,8 @@ def rolled_back(run: Run) -> dict[int, str]:
     return found
 
 
-def _final_revision(run: Run) -> float:
-    if run.meta.engine != "raft":
+def final_revision(run: Run) -> float:
+    if run.meta.engine != "raft" or run.meta.federation:
         return math.inf  # etcd's members are compared at a revision that all of them have
     replicas = (run.finals.get("store") or {}).values()
     return max((row["revision"] for row in replicas if "revision" in row), default=math.inf)

@@ -114,7 +114,9 @@ class Guest:
         self.clock = GuestClock(network.time, self.loop, settings["skew"])
         self.links = GuestLinks(pack, name, machine)
         scope = (network.rules, name, machine, network.time)
-        disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"), self.bus.hindrances, network.disabled)
+        disk_faults = DiskFaultInjector(
+            *scope, Random(f"{seed}/disk/{name}/{boot}"), self.bus.hindrances, network.disabled
+        )
         self._disk = GuestDisk(Path(settings["data"]), pack.volatile.setdefault(name, {}), disk_faults)
         rng = Random(f"{seed}/{name}/{boot}")
         faults = ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), self.bus.hindrances, network.disabled)

@@ -1,0 +1,150 @@
+"""Each check of Capstan's store turns red on its controls, and only mistaken experiments become unknown."""
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from cluster._experiments.controls import of_store
+from cluster._experiments.controls.judging import ControlJudge
+from tests.cluster.experiments.controls.playing import load, outcomes, play
+
+
+def experiment(workload, faults, checks, engine="raft"):
+    return f"""
+        capstan: 1
+        cluster: {{only: store, masters: 3, engine: {engine}}}
+        workloads: [{workload}]
+        steadyState: {{conditions: [store is writable], after: 3s}}
+        timeline: [{{wait: 2s}}, {faults}]
+        checks: [{checks}]
+    """
+
+
+def lasting(fault, seconds):
+    return f"{{{fault}, for: {seconds}s, blocking: true}}, {{wait: 1s}}, "
+
+
+AT_MASTERS = "{type: register, at: masters}"
+KILL, POWER = lasting('kill: "leader:store"', 1), lasting("poweroff: masters", 0.5)
+CUT = lasting('partition: "master-0 | master-1, master-2"', 6)
+OF_DATA = """linearizable lost-writes serializable-sessions monotonic-reads read-your-writes monotonic-writes
+    writes-follow-reads""".split()
+ANSWERS = "{availability: {during: partition, atLeast: 70%}}"
+EXPERIMENTS = {
+    "power": (
+        experiment("register", POWER * 2, ", ".join([*OF_DATA, "leader-completeness"])),
+        {"syncs": [*OF_DATA, "leader-completeness"]},
+    ),
+    "terms": (experiment("", KILL * 2 + POWER, "term-never-back"), {"syncs": ["term-never-back"]}),
+    "leader": (
+        experiment("register", KILL * 2, ", ".join([*OF_DATA, "converged", "log-matching-from-journal"])),
+        {"leader-state": [*OF_DATA, "converged", "log-matching-from-journal"]},
+    ),
+    "election": (
+        experiment("", '{kill: "leader:store"}, {await: "leader:store changed", within: 3s}', "failover, steady-state"),
+        {"elections": ["failover", "steady-state", "await leader:store changed"]},
+    ),
+    "inspected": (
+        experiment("register", KILL, "raft-safety, store-recovers"),
+        {"leader-state": ["raft-safety"], "elections": ["store-recovers"]},
+    ),
+    "follower": (
+        experiment(
+            "register",
+            lasting('kill: "follower:store"', 3) + "{await: store is whole, within: 2s}",
+            "converged, {availability: {atLeast: 95%}}, {latency: {atMost: 500ms}}",
+        ),
+        {"catching-up": ["converged", "await store is whole"], "fault-tolerance": ["availability", "latency"]},
+    ),
+    "cap": (
+        experiment(
+            AT_MASTERS,
+            lasting('isolate: "machine of follower:store"', 6),
+            "linearizable, lost-writes, {staleness: {atMost: 100ms}}, "
+            "{availability: {site: majority, during: partition, atLeast: 75%}}, "
+            "{availability: {site: minority, during: partition, atMost: 0%}}",
+        ),
+        {
+            "read-quorum": ["linearizable", "staleness"],
+            "quorums": ["lost-writes", "availability #2"],
+            "fault-tolerance": ["availability #1"],
+        },
+    ),
+    "lists and leases": (
+        experiment("append, lease", KILL, "list-append, lease-not-early"),
+        {"leader-state": ["list-append", "lease-not-early"]},
+    ),
+    "locks": (
+        experiment("lock", "moveLeader, {wait: 700ms}, " * 4, "lock-exclusive"),
+        {"leader-state": ["lock-exclusive"]},
+    ),
+    "watches": (
+        experiment("watch", lasting("kill: members", 1), "watch-order, watch-complete, lost-writes"),
+        {"watch-resumption": ["watch-order"], "leader-state": ["watch-complete", "lost-writes"]},
+    ),
+    "eventual": (
+        experiment(AT_MASTERS, CUT, f"converged, {ANSWERS}", "eventual"),
+        {"catching-up": ["converged"], "fault-tolerance": ["availability"]},
+    ),
+}
+SHIPPED = """minority-with-leader partition-one partition-halves partition-one-way partition-bridge partition-flapping
+    partition-majorities-ring old-reads-go-back leader-paused lost-unsynced-writes leases-over-failover
+    watch-over-failover eventual-loses-acknowledged-writes quorum-lost""".split()
+
+
+def not_red(name, seed):
+    text, expected = EXPERIMENTS[name]
+    found = outcomes(text, seed)
+    said = ((claim, key, found[claim].get(key)) for key, claims in expected.items() for claim in claims)
+    return [(claim, key) for claim, key, outcome in said if outcome != "violated"]
+
+
+def judged(given, seed=0):
+    scenario = load(given)
+    run, verdict = play(scenario, seed)
+    assert verdict.outcome == "holds", verdict.reason
+    judge = ControlJudge(scenario, run, verdict, lambda control, seed: play(control.apply(scenario), seed))
+    return {result.check: result.outcome for result in judge.results()}
+
+
+def test_every_check_with_a_control_has_an_experiment():
+    claims = (claim for _, expected in EXPERIMENTS.values() for each in expected.values() for claim in each)
+    assert {claim.split()[0] for claim in claims} == set(of_store.CONTROLS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", EXPERIMENTS)
+def test_each_check_turns_red(name):
+    assert not_red(name, 0) == []
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("name", EXPERIMENTS)
+def test_nine_of_ten_seeds_turn_red(name):
+    misses = Counter(miss for seed in range(10) for miss in not_red(name, seed))
+    assert max(misses.values(), default=0) <= 1, misses
+
+
+@pytest.mark.slow
+def test_no_switch_shows_without_a_fault():
+    checks = "linearizable, lost-writes, converged, watch-order, {availability: {atLeast: 100%}}"
+    mechanisms = sorted({control.key for each in of_store.CONTROLS.values() for control in each})
+    scenario = replace(load(experiment(f"{AT_MASTERS}, watch", "", checks)), disabled=tuple(mechanisms))
+    verdict = play(scenario, 0)[1]
+    assert verdict.outcome == "holds", verdict.reason
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("workload", "engine"), [("register", "raft"), ("{type: register, at: master-0}", "eventual")])
+def test_a_claim_about_both_sides_needs_clients_on_both(workload, engine):
+    assert judged(experiment(workload, CUT, f"linearizable, {ANSWERS}", engine))["linearizable"] == "untested"
+
+
+@pytest.mark.slow
+@pytest.mark.soak(name=SHIPPED)
+@pytest.mark.parametrize("name", ["split-three-two", *SHIPPED])
+def test_a_shipped_scenario_passes_its_controls(name):
+    found = judged(name)
+    assert "tested" in found.values(), found
+    assert not {"untested", "undecided"}.intersection(found.values()), found
