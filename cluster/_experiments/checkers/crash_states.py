@@ -10,7 +10,17 @@ from collections.abc import Mapping
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
-from cluster._experiments.history.crash_states import CHECK, CrashFinding, Sweep, sweeps_in
+from cluster._experiments.history.crash_states import (
+    CHECK,
+    NO_ANSWER,
+    NO_RESTART,
+    NO_START,
+    NO_WRITE,
+    NOT_KEPT,
+    CrashFinding,
+    Sweep,
+    sweeps_in,
+)
 from cluster._experiments.history.run import Run
 
 _ENDINGS = {
@@ -19,9 +29,22 @@ _ENDINGS = {
     "exhausted": "no further one was found",
 }
 _WITHOUT_LOSS = (
-    "so either a mere kill does this harm, or the program keeps data outside of its volumes, "
+    "either a mere kill does this harm, or the program keeps data outside of its volumes, "
     "or in a mapping that it has not synced"
 )
+_HARMS = {
+    NO_START: "no longer starts",
+    NO_ANSWER: "can no longer be read",
+    NO_WRITE: "takes no more writes",
+    NO_RESTART: "takes a write, and then fails at its next start",
+    NOT_KEPT: "takes a write, and then loses data at its next start",
+    "": "does not recover",
+}
+
+
+def headline(finding: CrashFinding, subject: str) -> str:
+    harm = _HARMS.get(finding.kind, f"has missing or wrong data, as the check `{finding.kind}` shows")
+    return f"after a power cut, {subject} {harm}"
 
 
 def where_possible(finding: CrashFinding) -> str:
@@ -52,9 +75,9 @@ def _judge(run: Run, options: Options) -> Finding:
 def _violation(sweeps: list[Sweep], states: int, figures: Mapping[str, float]) -> Finding:
     found = [(sweep, finding) for sweep in sweeps for finding in sweep.findings]
     sweep, first = found[0]
-    others = f"; and {counted(len(found) - 1, 'other cause')}" if len(found) > 1 else ""
-    summary = f"{first.harm}, if {first.cause}; {where_possible(first)}{others}"
-    because = [_line(sweep, finding, is_first=finding is first) for sweep, finding in found]
+    summary = headline(first, f"pod {sweep.pod}") + (f" (1 of {len(found)} findings)" if len(found) > 1 else "")
+    because = [first.harm, f"this happens if {first.cause}; {where_possible(first)}"]
+    because += [_line(sweep, finding, is_first=finding is first) for sweep, finding in found]
     for sweep in sweeps:
         if why := _why_unfinished(sweep):
             because.append(f"the search for further causes in pod {sweep.pod} has ended early: {why}")
@@ -69,7 +92,7 @@ def _line(sweep: Sweep, finding: CrashFinding, *, is_first: bool) -> str:
     if sweep.is_replay:
         mend = "a mend that changes what the program writes, also in its recovery, needs a new record"
         return f"the stored files of {finding.bundle} still do harm; {mend}"
-    what = "" if is_first else f": {finding.harm}, if {finding.cause}; {where_possible(finding)}"
+    what = "" if is_first else f": {headline(finding, 'the pod')}"
     return f"{finding.bundle} stands for {finding.states} of {counted(sweep.states, 'state')}{what}"
 
 

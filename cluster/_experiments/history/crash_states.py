@@ -11,6 +11,10 @@ CHECK = "crash-states"
 BUNDLES = "crash-states"
 """The folder in a run's folder that has a folder for each finding."""
 
+NO_START, NO_ANSWER = "start", "answer"
+AFTER_READS = NO_WRITE, NO_RESTART, NOT_KEPT = "write", "restart", "keep"
+"""The kinds of harm besides the names of checks. The last three come after the final reads."""
+
 Ending = Literal["", "states", "time", "failures", "exhausted"]
 """The limit that has ended a sweep. It is "exhausted" if no further state was found, and "" if it was interrupted."""
 
@@ -21,7 +25,7 @@ class CrashFinding:
 
     `ext4` says whether ext4 could leave that state, and `tears_page` whether a page has to arrive in part. `states`
     counts those that failed in this way. `bundle` is a folder in the run's folder. Unless it `loses_calls`, the harm
-    needs no more than that the program ends at that moment."""
+    needs no more than that the program ends at that moment. The runs of earlier releases have no `kind` of harm."""
 
     harm: str
     cause: str
@@ -30,6 +34,7 @@ class CrashFinding:
     states: int = 1
     bundle: str = ""
     loses_calls: bool = True
+    kind: str = ""
 
 
 @dataclass(slots=True)
@@ -62,13 +67,18 @@ class Sweep:
     recoveries: int = 0
     seconds: float = 0.0
     program_seconds: float = 0.0
-    """How often the pod was started, the time of the whole sweep, and the part of it in starts and final reads."""
+    """How often the pod was started on a state, the time of the whole sweep, and the part of it while the pod ran."""
     findings: list[CrashFinding] = field(default_factory=list)
     removals: int | None = None
     """The record's renames and removals of files. It is None for a replay, and in the runs of earlier releases."""
     taken_as_durable: int = 0
     example_of_taken: str = ""
     """The files from before the record whose data or names the program has never synced, and the path of one."""
+    written: int = 0
+    """The states on which the pod has also taken a write and restarted."""
+    without_write: list[str] = field(default_factory=list)
+    may_lose: list[str] = field(default_factory=list)
+    """The workloads for which no such write is known, and those whose checks allow that it is lost."""
 
     @property
     def tried(self) -> int:

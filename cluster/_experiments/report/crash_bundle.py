@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import textwrap
 from collections.abc import Mapping
 from typing import Any
@@ -14,7 +15,7 @@ _FILES = {
     "before.tar.gz": "the files just before the power failed, without what was only stored into a mapping",
     "after.tar.gz": "the files that the power cut has left; start the program on these to see the harm",
     "output.log": "what the program and its client wrote when it was started on them",
-    "history.jsonl": "each operation of the clients up to the cut, and the reads after it",
+    "history.jsonl": "each operation of the clients up to the cut, and those after it",
     "finding.json": "this report as data",
     "replay.yaml": "`capstan run replay.yaml` tries this state again, given its image, and the client in its `folder`",
 }
@@ -37,7 +38,18 @@ def _sentence(clause: str) -> str:
 
 
 def _lead(data: Data) -> list[str]:
-    return [f"This happens if {data['cause']}.", _sentence(data["possible"])]
+    cause = [f"This happens if {data['cause']}.", _sentence(data["possible"])]
+    return [*map(_program, data["programs"]), f"This was seen: {data['harm']}.", *cause]
+
+
+def _program(program: Data) -> str:
+    start = f"The container {program['container']} has the image {program['image']}"
+    words = shlex.join([*program["command"], *program["args"]])
+    if program["command"]:
+        return f"{start}, and runs `{words}`."
+    if words:
+        return f"{start}, and runs its entrypoint with `{words}`."
+    return f"{start}, and runs that image's own command."
 
 
 def _titles(data: Data) -> list[str]:
@@ -73,7 +85,7 @@ def _mounts(data: Data) -> list[str]:
 
 
 def bundle_text(data: Data) -> str:
-    lines = [_sentence(data["harm"]), "", *_lead(data), "", *textwrap.wrap(_MODEL, 110)]
+    lines = [_sentence(data["headline"]), "", *_lead(data), "", *textwrap.wrap(_MODEL, 110)]
     for title, cut in zip(_titles(data), data["cuts"], strict=True):
         lines += ["", f"{title}:"]
         for call in cut["calls"]:
@@ -111,7 +123,7 @@ def _rows(cut: Data) -> list[dict[str, Any]]:
 
 def bundle_page(data: Data) -> str:
     cuts = [{"title": title, "rows": _rows(cut)} for title, cut in zip(_titles(data), data["cuts"], strict=True)]
-    values = {"harm": _sentence(data["harm"]), "lead": _lead(data), "model": _MODEL, "files": _files(data)}
+    values = {"headline": _sentence(data["headline"]), "lead": _lead(data), "model": _MODEL, "files": _files(data)}
     values["mounts"] = _mounts(data)
     return templates.render(
         "crash_bundle.html.j2", {"data": data, "cuts": cuts[::-1], "css": templates.style(), **values}

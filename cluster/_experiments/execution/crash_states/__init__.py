@@ -8,7 +8,8 @@
     entries     the files of a state
     digests     says whether two states have equal files
     folder      writes a state into a folder
-    recovery    starts the pod on that folder, and makes the final reads
+    recovery    starts the pod on that folder, makes the final reads and a write, and restarts it
+    next_write  that write, for each type of workload
     judge       lets the checks judge these reads
     trial       one state's recovery and judgment
     shrink      the smaller states of one that does harm

@@ -4,7 +4,7 @@ index.html, README.txt       what happened, with and without a browser
 before.tar.gz, after.tar.gz  the volumes as the program saw them before the cut, and as the cut has left them
 first-cut.tar.gz             of two cuts, what the first has left; the other archives are then of the second
 output.log                   what the containers and the client wrote in the recovery
-history.jsonl                the operations up to the cut, and the final reads
+history.jsonl                the operations up to the cut, and those of the recovery
 finding.json                 all that the page shows, as data
 replay.yaml                  the scenario that starts the pod on this state again
 """
@@ -25,7 +25,7 @@ from cluster._base.durable import make_folder, replace_file, replacing
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
-from cluster._experiments.checkers.crash_states import where_possible
+from cluster._experiments.checkers.crash_states import headline, where_possible
 from cluster._experiments.execution.crash_states.disk import write_sparsely
 from cluster._experiments.execution.crash_states.evidence import Cut
 from cluster._experiments.execution.crash_states.set_up import with_set_up
@@ -53,6 +53,16 @@ _REMEDY = "name a folder that a run has written below crash-states"
 
 
 @dataclass(frozen=True, slots=True)
+class Program:
+    """What a container of the pod runs. Without a `command`, that is the entrypoint of its image."""
+
+    container: str
+    image: str
+    command: Sequence[str]
+    args: Sequence[str]
+
+
+@dataclass(frozen=True, slots=True)
 class Evidence:
     """All of a bundle but its files of volumes. `mounts` are by the name of the volume."""
 
@@ -63,6 +73,7 @@ class Evidence:
     history: Sequence[Operation]
     output: Mapping[str, Sequence[str]]
     requests: Mapping[str, Sequence[Request]]
+    programs: Sequence[Program]
 
 
 def pack(folder: Path, archive: Path, *, is_private: bool) -> None:
@@ -115,6 +126,8 @@ def write(folder: Path, evidence: Evidence, scenario: Scenario, step: Step, judg
     data = {
         FIELD: FORMAT,
         "pod": evidence.pod,
+        "programs": [asdict(each) for each in evidence.programs],
+        "headline": headline(finding, "the program"),
         **{name: value for name, value in asdict(finding).items() if name not in ("states", "bundle")},
         "possible": where_possible(finding),
         "mounts": evidence.mounts,

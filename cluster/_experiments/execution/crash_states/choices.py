@@ -34,7 +34,8 @@ _TEARS: tuple[Tear, ...] = (
 def usual_states(disk: Disk) -> Iterator[State]:
     """Yields states of which many may be equal. Those that ext4 could leave tend to come first."""
     yield ()
-    yield (*_names_after_syncs(disk), *_tails(disk, lambda file: _committed(file, disk.volumes[file.volume].last_sync)))
+    on_ext4, on_posix = only_synced(disk)
+    yield on_ext4
     yield _tails(disk, lambda file: _committed(file, disk.point))
     yield tuple(LostGrowth(file.number, file.size) for file in disk.unsynced.values())
     for tear in _TEARS:
@@ -43,13 +44,19 @@ def usual_states(disk: Disk) -> Iterator[State]:
     yield from _overtaken(disk)
     yield from _lost_names(disk)
     yield _tails(disk, lambda file: 0)
-    yield (*_all_names(disk), *_tails(disk, lambda file: 0))
+    yield on_posix
     yield tuple(_sectors_of(file, file.changes) for file in disk.unsynced.values())
     for tear in _TEARS:
         yield _torn(disk, tear, PAGE, appends=True)
     yield from _short(disk, SECTOR)
     for tear in _TEARS[:3]:
         yield _torn(disk, tear, SECTOR, appends=True)
+
+
+def only_synced(disk: Disk) -> tuple[State, State]:
+    """Returns the state that has lost all that ext4 may lose, and the one that has lost all that POSIX allows."""
+    uncommitted = _tails(disk, lambda file: _committed(file, disk.volumes[file.volume].last_sync))
+    return (*_names_after_syncs(disk), *uncommitted), (*_all_names(disk), *_tails(disk, lambda file: 0))
 
 
 def _all_names(disk: Disk) -> State:

@@ -53,6 +53,9 @@ class Judge:
                 self.checks += [CheckSpec(scenario.place, each, {"workload": name}) for each in usual_checks(type, 1)]
         seeing = [each for each in self.checks if CHECKS[each.check].needs.sees_losses]
         self.sees_losses = all(any(_reads(each, {name: type}) for each in seeing) for name, type in workloads.items())
+        strict = [each for each in seeing if not each.options.get("atMost")]
+        self.may_lose = [name for name, type in workloads.items() if not any(_reads(c, {name: type}) for c in strict)]
+        """The workloads of which no check forbids the loss of one acknowledged write."""
 
     def findings(self, operations: Sequence[Operation]) -> list[Finding]:
         """Returns the finding of each of its `checks`."""

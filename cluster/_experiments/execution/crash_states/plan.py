@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from pathlib import Path
 from random import Random
@@ -25,6 +26,8 @@ _MOST_POINTS = 1000
 """So many calls of each kind are drawn."""
 _RANDOM_STATES = 8
 """So many seeded states are tried after a call when the usual ones have run out."""
+_ACKNOWLEDGEMENTS = 5
+"""So many moments after an acknowledgement come before the first round. Each takes up to two states from it."""
 
 
 class Pair(NamedTuple):
@@ -85,6 +88,25 @@ class Plan:
         if pair in self.pairs or len(self.pairs) < _MOST_PAIRS:
             return pair
         return pair._replace(pattern="*")
+
+    def one_of_each_kind(self) -> list[int]:
+        """Returns calls of all kinds. Syncs come first, since an update is likely to be complete after one."""
+        kinds = sorted(self._points, key=lambda kind: kind.pair.kind not in SYNCS)
+        return [self._points[kind][0] for kind in kinds]
+
+    def after_acknowledgements(self, times: Sequence[float]) -> list[int]:
+        """Returns a few calls that were the last before one of these sorted times, at which a missing sync shows.
+
+        The program may be at its next write when a client gets an answer. So the moments are told apart by the first
+        call since the last sync, and the most frequent kinds get one turn each."""
+        points: dict[Pair | None, list[int]] = {}
+        unsynced: Pair | None = None
+        for (number, call), (_, following) in pairwise(numbered_calls(self._record)):
+            unsynced = None if call.kind in SYNCS else unsynced or self.pair_of(call)
+            if bisect_left(times, call.time) < bisect_left(times, following.time):
+                points.setdefault(unsynced, []).append(number)
+        frequent = sorted(points.values(), key=len, reverse=True)[:_ACKNOWLEDGEMENTS]
+        return sorted(each[len(each) // 2] for each in frequent)
 
     def rounds(self, scratch: Path) -> Iterator[Round]:
         """Yields rounds for ever. Each is one pass over the record, and has twice the calls of the one before."""

@@ -1,11 +1,11 @@
-"""Starts a pod on a folder with a state, and makes the final reads of its workloads through new clients."""
+"""Starts a pod on a folder with a state, makes the final reads through new clients, writes, and restarts it."""
 
 from __future__ import annotations
 
 import asyncio
 import itertools
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from cluster._experiments.checkers.crashes import error_line
 from cluster._experiments.execution.context import OBSERVER, RunContext
+from cluster._experiments.execution.crash_states.next_write import NextWrite, next_write
 from cluster._experiments.execution.workloads.own import FINAL_TIMEOUT
 from cluster._experiments.execution.workloads.own_final import Ledger, Unanswered, perform_all, read_until_agreed
 from cluster._experiments.execution.workloads.own_operations import Request
@@ -27,6 +28,7 @@ from cluster._experiments.execution.workloads.own_process import (
 from cluster._experiments.execution.workloads.own_protocol import Answer, request_for
 from cluster._experiments.execution.workloads.own_types import OWN_TYPES
 from cluster._experiments.execution.workloads.own_values import ProtocolError
+from cluster._experiments.history.crash_states import NO_ANSWER, NO_RESTART, NO_START, NO_WRITE, NOT_KEPT
 from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation, freeze
 from cluster._experiments.scenario.model import Workload
 from cluster._world.proc.supervisor.container_protocol import ClientRequest
@@ -38,11 +40,10 @@ _SPARE = 30.0
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.005, 0.25
 _FIRST_PROCESS = 10**6
 """The final reads get numbers of processes that the run's own clients do not have."""
-NO_START, NO_ANSWER = "start", "answer"
 
 
 class Harm(NamedTuple):
-    """What went wrong in a recovery. `kind` is NO_START, NO_ANSWER or the name of a check.
+    """What went wrong in a recovery. `kind` is the name of a check, or one such as NO_START.
 
     `error` is what the program or its client said. With `is_timeout`, more time might have helped."""
 
@@ -77,13 +78,17 @@ class Reader:
 
 @dataclass(slots=True)
 class Attempt:
-    """One recovery. `output` has the last lines of each container and client, if it was asked for or has done harm."""
+    """One recovery. `output` has the last lines of each container and client, if it was asked for or has done harm.
+
+    `reads` has the write after the final reads too. `has_repaired` says whether files had changed before that write."""
 
     reads: list[Operation] = field(default_factory=list)
     harm: Harm | None = None
     doubt: Doubt | None = None
     output: dict[str, list[str]] = field(default_factory=dict)
     seconds: float = 0.0
+    has_repaired: bool = False
+    has_written: bool = False
 
 
 class Place(NamedTuple):
@@ -92,6 +97,7 @@ class Place(NamedTuple):
     folder: Path
     volumes: Sequence[str]
     is_tracked: bool = False
+    is_untouched: Callable[[], bool] = lambda: True
 
 
 class RecoveringPod:
@@ -104,13 +110,14 @@ class RecoveringPod:
         self.marks = (f"{self.socket}/states-of-{kubelet}/{number}" for number in itertools.count())
         self._kubelet = kubelet
 
-    async def recover(self, place: Place, history: Sequence[Operation], within: float, *, reads: bool) -> Attempt:
-        """Starts the pod, reads what the history has written, and ends the pod. The start and each read have `within`
-        seconds."""
-        recovery = _Recovery(self, place, history, within)
+    @asynccontextmanager
+    async def recovery(self, place: Place, history: Sequence[Operation], within: float) -> AsyncIterator[Recovery]:
+        """Ends the pod after the block, and completes the recovery's `attempt`. A step that fails ends the block."""
+        recovery = Recovery(self, place, history, within)
         began = asyncio.get_running_loop().time()
         try:
-            await recovery.run(reads=reads)
+            with suppress(Unanswered):
+                yield recovery
             recovery.attempt.seconds = asyncio.get_running_loop().time() - began
         finally:
             await asyncio.gather(recovery.end_clients(), self.ask("stop", logs=False))
@@ -118,7 +125,6 @@ class RecoveringPod:
         if recovery.failure is not None:
             await self.add_output(recovery.attempt)
             recovery.attempt.harm = _harm(self.name, recovery.failure, recovery.attempt.output)
-        return recovery.attempt
 
     async def add_output(self, attempt: Attempt) -> None:
         """Adds what the containers have written. Call it before the next recovery."""
@@ -136,12 +142,20 @@ class RecoveringPod:
 
 
 class _Failure(NamedTuple):
-    """A container has ended for good, as `exit` says, or else the pod or a read has failed for all its time."""
+    """A container has ended for good, as `exit` says, or else the pod has done `what`."""
 
     kind: str
     what: str = ""
     exit: Mapping[str, Any] | None = None
     is_timeout: bool = False
+
+
+_EXITS = {
+    NO_START: "no longer starts",
+    NO_ANSWER: "crashes when it is read",
+    NO_WRITE: "crashes at the next write",
+    NO_RESTART: "crashes after a write and a restart",
+}
 
 
 def _harm(pod: str, failure: _Failure, output: Mapping[str, Sequence[str]]) -> Harm:
@@ -155,11 +169,12 @@ def _harm(pod: str, failure: _Failure, output: Mapping[str, Sequence[str]]) -> H
         error = "it runs out of memory"
     else:
         error = f'"{said}"' if said else f"it exits with status {failure.exit['code']}"
-    verb = "no longer starts" if failure.kind == NO_START else "crashes when it is read"
-    return Harm(failure.kind, f"pod {pod} {verb}: {error}", error)
+    return Harm(failure.kind, f"pod {pod} {_EXITS[failure.kind]}: {error}", error)
 
 
-class _Recovery:
+class Recovery:
+    """The steps of one recovery, which raise Unanswered if they fail. Each start and request has `within` seconds."""
+
     def __init__(self, pod: RecoveringPod, place: Place, history: Sequence[Operation], within: float) -> None:
         self.attempt = Attempt()
         self.failure: _Failure | None = None
@@ -167,19 +182,65 @@ class _Recovery:
         self._clients = [_Client(pod, each) for each in pod.readers]
         self._starts = 0
         self._has_connected = False
+        self._stage = ""
+        """The kind of harm that any failure has after the final reads."""
         self._now = asyncio.get_running_loop().time
         # The reads come after all that the history has, whichever run that is from.
         last = max((o.start if o.end == NEVER else o.end for o in history), default=0.0)
         self._offset = last + 1.0 - self._now()
 
-    async def run(self, *, reads: bool) -> None:
-        with suppress(Unanswered):
-            outside = [each.prepare() for each in self._clients if reads and not each.reader.container]
-            started, *_ = await asyncio.gather(self._start(), *outside, return_exceptions=True)
-            if isinstance(started, BaseException):
-                raise started
-            for client in self._clients if reads else ():
-                await self._read(client)
+    async def start(self, *, with_clients: bool = True) -> None:
+        self._starts = 0
+        outside = [each.prepare() for each in self._clients if with_clients and not each.reader.container]
+        started, *_ = await asyncio.gather(self._start(), *outside, return_exceptions=True)
+        if isinstance(started, BaseException):
+            raise started
+
+    async def read(self) -> None:
+        """Reads what the history has written."""
+        for client in self._clients:
+            await self._read(client)
+
+    async def write_and_restart(self, may_lose: Collection[str]) -> None:
+        """Makes a write for each workload, kills and starts the pod, and looks for these writes."""
+        writes: dict[_Client, NextWrite] = {}
+        for client in self._clients:
+            own = [o for o in (*self._history, *self.attempt.reads) if o.workload == client.reader.label]
+            if write := next_write(client.reader.workload.type, own):
+                writes[client] = write
+        if not writes:
+            return
+        self._stage = NO_WRITE
+        for client, write in writes.items():
+            await self._repeat(client, partial(self._write, client, write), "takes no further write")
+        self._stage = NO_RESTART
+        await self.end_clients()
+        await self.start()
+        for client, write in writes.items():
+            if not await self._is_kept(client, write) and client.reader.label not in may_lose:
+                self.failure = _Failure(
+                    NOT_KEPT, "acknowledges a further write, and lacks data of its key after a restart"
+                )
+                raise Unanswered
+        self.attempt.has_written = True
+
+    async def _write(self, client: _Client, write: NextWrite, end: float) -> Answer:
+        request = await write.request(partial(self._insist, client))
+        answer = await self._perform(client, request, end)
+        if answer.value is False:
+            return Answer("fail", error=f"it refuses a {request.kind} that fits what was just read")
+        if answer.outcome == "ok":
+            write.answered(request, answer.value)
+        return answer
+
+    async def _is_kept(self, client: _Client, write: NextWrite) -> bool:
+        ask = partial(self._insist, client)
+        is_kept = await write.is_kept(ask)
+        end = self._now() + min(write.delay, self._within)
+        while not is_kept and (left := end - self._now()) > 0:
+            await asyncio.sleep(min(left, _LONGEST_PAUSE))
+            is_kept = await write.is_kept(ask)
+        return is_kept
 
     async def end_clients(self) -> None:
         for client in self._clients:
@@ -190,7 +251,7 @@ class _Recovery:
         return {name: each for name, each in lines.items() if each}
 
     def _fail(self, failure: _Failure) -> Unanswered:
-        self.failure = self.failure or failure
+        self.failure = self.failure or failure._replace(kind=self._stage or failure.kind)
         return Unanswered()
 
     async def _start(self, look: Mapping[str, Any] | None = None) -> None:
@@ -220,16 +281,19 @@ class _Recovery:
             raise Unanswered
 
     async def _insist(self, client: _Client, request: Request) -> Any:
+        return await self._repeat(client, partial(self._perform, client, request), "answers no final read")
+
+    async def _repeat(self, client: _Client, perform: Callable[[float], Awaitable[Answer]], otherwise: str) -> Any:
         end, pause = self._now() + self._within, _FIRST_PAUSE
         while True:
-            answer = await self._perform(client, request, end)
+            answer = await perform(end)
             if answer.outcome == "ok":
                 return answer.value
             if (look := await self._pod.ask("look"))["exit"]:
                 await client.end()
                 await self._start(look)
             elif self._now() >= end:
-                raise self._fail(_Failure(NO_ANSWER, f"answers no final read: {answer.error}", is_timeout=True))
+                raise self._fail(_Failure(NO_ANSWER, f"{otherwise}: {answer.error}", is_timeout=True))
             await asyncio.sleep(pause)
             pause = min(1.5 * pause, _LONGEST_PAUSE)
 

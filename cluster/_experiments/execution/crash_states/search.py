@@ -15,13 +15,14 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
+from cluster._experiments.execution.crash_states.choices import only_synced
 from cluster._experiments.execution.crash_states.digests import Digests
 from cluster._experiments.execution.crash_states.disk import Disk
 from cluster._experiments.execution.crash_states.evidence import Cut, cause_of, cut_of
 from cluster._experiments.execution.crash_states.folder import StateFolder
 from cluster._experiments.execution.crash_states.judge import History
 from cluster._experiments.execution.crash_states.plan import Pair, Plan, pair_of, pairs_at_fault
-from cluster._experiments.execution.crash_states.recovery import Attempt, Doubt, Harm, Place
+from cluster._experiments.execution.crash_states.recovery import Attempt, Harm, Place
 from cluster._experiments.execution.crash_states.shrink import shrink
 from cluster._experiments.execution.crash_states.state import (
     Moment,
@@ -33,8 +34,8 @@ from cluster._experiments.execution.crash_states.state import (
     latest_moment,
     tears_a_page,
 )
-from cluster._experiments.execution.crash_states.trial import Trials, Unjudged
-from cluster._experiments.history.crash_states import CrashFinding, Ending, Sweep
+from cluster._experiments.execution.crash_states.trial import Trials, Unjudged, may_have_written
+from cluster._experiments.history.crash_states import AFTER_READS, CrashFinding, Ending, Sweep
 from cluster._experiments.history.record import Operation
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.record import Record
@@ -51,6 +52,8 @@ _IN_RECOVERY_SHARE, _IN_ONE_RECOVERY = 0.25, 40
 """The share of states that are cuts of recoveries, and the most of them in one recovery."""
 _SHORT_RECOVERY, _AT_ONE_CALL = 10, 2
 """A recovery with more calls than the first number gets only so many states with losses after each."""
+_MOST_UNDAMAGED = 6
+"""So many states without losses are tried for one on which the pod takes a write."""
 _EXCEPTION = re.compile(r"[\w.]+(Error|Exception)(?=:)")
 
 
@@ -125,6 +128,9 @@ class Search:
         self._latest = 0
         """The digest of the state that has its turn."""
         self._in_recovery: set[int] = set()
+        self._written: set[int] = set()
+        self._why_no_writes = ""
+        """Once a write has failed through no fault of a state, the search goes on with reads alone."""
         self._left_out: dict[int, str] = {}
         self._undecided: dict[int, str] = {}
         """These two have the doubt about each state that gave a check too little, or on which one gave up."""
@@ -141,13 +147,28 @@ class Search:
         """Raises Unjudged, OSError and StatusError."""
         self._rng = rng
         await self._measure(record, plan.calls)
+        await self._measure_writes(record, plan)
+        await self._try_acknowledged(record, plan)
         await self._try_all(plan)
         if self._sweep.findings:
             return
+        if self._why_no_writes:
+            raise Unjudged(self._why_no_writes)
         if doubts := list(self._undecided.values()):
             raise Unjudged(f"a check has not decided on {len(doubts)} of them; {doubts[0]}")
         if not self._sweep.states:
             raise Unjudged(next(iter(self._left_out.values()), "the time of `search` was over before the first state"))
+
+    async def _try_acknowledged(self, record: Record, plan: Plan) -> None:
+        times = sorted(o.end - self.offset for o in self._history.operations if may_have_written(o))
+        scratch = self._new_place()
+        disk = Disk(record, scratch)
+        for point in plan.after_acknowledgements(times):
+            disk.advance(point)
+            for state in only_synced(disk):
+                if not self._ending():
+                    await self._try_first(disk, state)
+        remove_tree(scratch)
 
     async def _try_all(self, plan: Plan) -> None:
         tried_pairs = set[Pair]()
@@ -176,9 +197,7 @@ class Search:
         """Finds a state without losses from which the pod recovers. Either end of a record may lie amid an update."""
         harm = None
         for point in (calls, 0):
-            disk = Disk(record, self._new_place())
-            disk.advance(point)
-            case = Case(disk, (), earliest_moment(disk).time + self.offset)
+            case = self._without_losses(record, point, self._new_place())
             attempt = await self._recover(case, self._limits.within, is_judged=False)
             if (harm := attempt.harm) is None:
                 self._undamaged = case
@@ -187,10 +206,33 @@ class Search:
         assert harm is not None
         raise Unjudged(f"even on undamaged files, {harm.text}")
 
-    async def _recover(self, case: Case, within: float = 0.0, *, is_judged: bool = True) -> Attempt:
+    async def _measure_writes(self, record: Record, plan: Plan) -> None:
+        """Finds a state without losses on which the pod also goes on. One amid an update may be what stops it."""
+        assert self._undamaged is not None
+        first = await self._recover(self._undamaged, self._limits.within, is_judged=False, writes=True)
+        if first.harm is None:
+            return
+        for point in plan.one_of_each_kind()[:_MOST_UNDAMAGED]:
+            scratch = self._new_place()
+            case = self._without_losses(record, point, scratch)
+            if (await self._recover(case, is_judged=False, writes=True)).has_written:
+                self._undamaged = case
+                return
+            remove_tree(scratch)
+        self._why_no_writes = f"even on undamaged files, {first.harm.text}"
+
+    def _without_losses(self, record: Record, point: int, scratch: Path) -> Case:
+        disk = Disk(record, scratch)
+        disk.advance(point)
+        return Case(disk, (), earliest_moment(disk).time + self.offset)
+
+    async def _recover(
+        self, case: Case, within: float = 0.0, *, is_judged: bool = True, writes: bool = False
+    ) -> Attempt:
         self._folder.write(case.disk, case.state)
-        place, history = Place(self._folder.path, list(case.disk.volumes)), self._history.until(case.time)
-        return await self._trials.recover(place, history, within or self._patience, is_judged=is_judged)
+        place = Place(self._folder.path, list(case.disk.volumes), is_untouched=self._folder.is_untouched)
+        history, writes = self._history.until(case.time), writes and not self._why_no_writes
+        return await self._trials.recover(place, history, within or self._patience, is_judged=is_judged, writes=writes)
 
     # ── one state ────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -205,18 +247,21 @@ class Search:
         self._seen[digest], self._latest = ended, digest
         return True
 
-    async def _try(self, case: Case) -> Harm | None:
-        attempt = await self._recover(case)
-        self._count(attempt.doubt)
-        return attempt.harm
+    async def _try(self, case: Case) -> Attempt:
+        attempt = await self._recover(case, writes=True)
+        self._count(attempt)
+        return attempt
 
-    def _count(self, doubt: Doubt | None) -> None:
+    def _count(self, attempt: Attempt) -> None:
         """Counts the state that has its turn. If it had an earlier one, more has been acknowledged by now."""
         self._left_out.pop(self._latest, None)
-        if doubt is not None:
+        if attempt.has_written:
+            self._written.add(self._latest)
+        if attempt.harm is None and (doubt := attempt.doubt):
             (self._left_out if doubt.lacks_data else self._undecided)[self._latest] = doubt.text
         sweep = self._sweep
         sweep.states, sweep.left_out = len(self._seen) - len(self._left_out), len(self._left_out)
+        sweep.written = len(self._written.difference(self._left_out))
         sweep.in_recovery = len(self._in_recovery.difference(self._left_out))
 
     async def _try_first(self, disk: Disk, state: State) -> None:
@@ -225,16 +270,17 @@ class Search:
         case = Case(disk, state, moment.time + self.offset)
         if not self._is_new(case):
             return
-        if harm := await self._try(case):
-            await self._on_harm(case, harm, moment)
-        elif self._is_worth_a_cut(case):
+        attempt = await self._try(case)
+        if attempt.harm:
+            await self._on_harm(case, attempt.harm, moment)
+        elif attempt.has_repaired and self._is_worth_a_cut(case):
             await self._cut_recovery(case)
         self.on_progress()
 
     def _is_worth_a_cut(self, case: Case) -> bool:
         """Each pair gets a cut of the recovery that follows it, once with losses and once without."""
         kind = case.last_pair, bool(damages_of(case.disk, case.state))
-        if kind in self._cut_recoveries or self._folder.is_untouched():
+        if kind in self._cut_recoveries:
             return False
         if len(self._in_recovery) > _IN_RECOVERY_SHARE * self._sweep.tried or not self._room_in_recovery():
             return False
@@ -250,7 +296,7 @@ class Search:
         for again in await self._second_cuts(case, scratch):
             if self._ending() or len(self._in_recovery) >= most:
                 break
-            if self._is_new(again) and (harm := await self._try(again)):
+            if self._is_new(again) and (harm := (await self._try(again)).harm):
                 await self._on_harm(again, harm, None)
         remove_tree(scratch)
 
@@ -317,7 +363,7 @@ class Search:
         async def does_harm(state: State) -> bool:
             nonlocal least
             smaller, number = first._replace(state=state), next(tries)
-            if number >= _MOST_FIRST_CUTS or (await self._recover(smaller)).harm:
+            if number >= _MOST_FIRST_CUTS or (await self._recover(smaller, writes=harm.kind in AFTER_READS)).harm:
                 return False
             cases = await self._second_cuts(smaller, scratch / str(number), only_after=case.last_pair)
             tried: set[int] = set()
@@ -337,7 +383,7 @@ class Search:
         return least
 
     async def _does(self, case: Case, harm: Harm) -> bool:
-        found = (await self._recover(case)).harm
+        found = (await self._recover(case, writes=harm.kind in AFTER_READS)).harm
         return found is not None and _symptom(found, case) == _symptom(harm, case)
 
     async def _before_its_losses(self, case: Case, harm: Harm, scratch: Path) -> Case:
@@ -345,28 +391,37 @@ class Search:
         point = min((each.change.number for each in damages_of(case.disk, case.state)), default=0) - 1
         if point < 1 or case.first is not None:
             return case
-        disk = Disk(case.disk.record, scratch)
-        disk.advance(point)
-        if self._digests.of(disk, ()) != self._digests.of(case.disk, case.state):
+        early = self._without_losses(case.disk.record, point, scratch)
+        if self._digests.of(early.disk, ()) != self._digests.of(case.disk, case.state):
             return case
-        early = Case(disk, (), earliest_moment(disk).time + self.offset)
         return early if await self._does(early, harm) else case
 
     async def _confirmed(self, case: Case, harm: Harm, scratch: Path) -> Found | None:
         assert self._undamaged is not None
-        if (control := await self._recover(self._undamaged, self._limits.within, is_judged=False)).harm:
-            raise Unjudged(f"after a while, even on undamaged files, {control.harm.text}")
+        writes = harm.kind in AFTER_READS
+        control = await self._recover(self._undamaged, self._limits.within, is_judged=False, writes=writes)
+        if control.harm:
+            self._give_up(control.harm, f"after a while, even on undamaged files, {control.harm.text}")
+            return None
         shrunk = case._replace(state=await shrink(case.disk, case.state, self._shrinking(case, harm)))
         for each in dict.fromkeys((await self._before_its_losses(shrunk, harm, scratch), case)):
             self._folder.forget()
-            attempt = await self._recover(each, self._limits.within)
+            attempt = await self._recover(each, self._limits.within, writes=writes or harm.is_timeout)
             if attempt.harm is not None:
                 return await self._found(each, attempt)
         if not harm.is_timeout:
-            raise Unjudged(f"one state did harm, and did not when it was tried again: {harm.text}")
-        self._count(attempt.doubt)
+            self._give_up(harm, f"one state did harm, and did not when it was tried again: {harm.text}")
+            return None
+        self._count(attempt)
         self._patience = min(self._limits.within, 2 * self._patience)
         return None
+
+    def _give_up(self, harm: Harm, why: str) -> None:
+        """Gives up the writes, or else the search. A program that buffers its writes loses one at a restart now and
+        then, and the reads can still show what a power cut does to it."""
+        if harm.kind not in AFTER_READS:
+            raise Unjudged(why)
+        self._why_no_writes = why
 
     def _shrinking(self, case: Case, harm: Harm) -> Callable[[State], Awaitable[bool]]:
         is_of_ext4, tried = fits_ext4(case.disk, case.state), dict[int, bool]()
@@ -386,7 +441,7 @@ class Search:
         await self._trials.pod.add_output(attempt)
         cuts = tuple(cut_of(each.disk, each.state) for each in case.in_order)
         tears = any(tears_a_page(damages_of(each.disk, each.state)) for each in case.in_order)
-        finding = CrashFinding(attempt.harm.text, cause_of(cuts), case.fits_ext4, tears)
+        finding = CrashFinding(attempt.harm.text, cause_of(cuts), case.fits_ext4, tears, kind=attempt.harm.kind)
         finding.loses_calls = any(each.damaged for each in cuts)
         return Found(finding, case, cuts, [*self._history.until(case.time), *attempt.reads], attempt)
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.checkers.application import application_of, without_addons
@@ -15,6 +16,7 @@ from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.crash_states import bundle
 from cluster._experiments.execution.crash_states.folder import StateFolder
 from cluster._experiments.execution.crash_states.judge import History, Judge
+from cluster._experiments.execution.crash_states.next_write import RULES
 from cluster._experiments.execution.crash_states.plan import Plan
 from cluster._experiments.execution.crash_states.recovery import Place, Reader, RecoveringPod
 from cluster._experiments.execution.crash_states.search import Found, Limits, Search
@@ -65,6 +67,7 @@ class _Sweeper:
         sweep, pod = self._sweep, self._seen(self._recording.pod)
         readers = list(self._readers(pod))
         sweep.workloads = [each.label for each in readers]
+        sweep.without_write = [each.label for each in readers if each.workload.type not in RULES]
         if self._recording.problem:
             raise Unjudged(self._recording.problem)
         if not readers:
@@ -125,7 +128,7 @@ class _Sweeper:
         if not findings:
             raise Unjudged("no check judges its data; add one, such as `own`")
         self._sweep.checks = list(dict.fromkeys(each.check for each in judge.checks))
-        self._sweep.sees_losses = judge.sees_losses
+        self._sweep.sees_losses, self._sweep.may_lose = judge.sees_losses, judge.may_lose
 
     # ── a record ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -159,6 +162,7 @@ class _Sweeper:
 
     def _publisher(self, trials: Trials, judge: Judge) -> Callable[[Found], None]:
         context, secrets = self._context, self._secrets
+        programs = [_program(each, secrets) for each in views.containers(self._seen(self._sweep.pod).object)]
 
         def publish(found: Found) -> None:
             finding, disk = found.finding, found.case.disk
@@ -177,7 +181,9 @@ class _Sweeper:
             history = [replace(o, error=secrets.in_text(o.error)) for o in found.history]
             mounts = {name: volume.mount for name, volume in disk.volumes.items()}
             requests = {each.label: each.requests for each in trials.pod.readers}
-            evidence = bundle.Evidence(self._sweep.pod, finding, found.cuts, mounts, history, output, requests)
+            evidence = bundle.Evidence(
+                self._sweep.pod, finding, found.cuts, mounts, history, output, requests, programs
+            )
             bundle.write(place, evidence, context.scenario, self._recording.step, judge.checks)
             context.log.report_progress(f"states of pod {self._sweep.pod}: {finding.bundle}: {finding.harm}")
 
@@ -193,12 +199,18 @@ class _Sweeper:
         trials = self._trials(pod, [replace(r, requests=stored.requests.get(r.label, ())) for r in readers], judge)
         folder = self._recording.folder / "volumes"
         place = Place(folder, await asyncio.to_thread(bundle.unpack, source / bundle.AFTER, folder))
-        attempt = await trials.recover(place, stored.history, self._within, is_judged=True)
-        sweep.states, sweep.ending = 1, "exhausted"
+        attempt = await trials.recover(place, stored.history, self._within, is_judged=True, writes=True)
+        sweep.states, sweep.written, sweep.ending = 1, int(attempt.has_written), "exhausted"
         if attempt.harm is not None:
-            sweep.failed, sweep.findings = 1, [replace(stored.finding, harm=self._secrets.in_text(attempt.harm.text))]
+            harm = self._secrets.in_text(attempt.harm.text)
+            sweep.failed, sweep.findings = 1, [replace(stored.finding, harm=harm, kind=attempt.harm.kind)]
         elif attempt.doubt is not None:
             raise Unjudged(attempt.doubt.text)
+
+
+def _program(container: Mapping[str, Any], secrets: Secrets) -> bundle.Program:
+    command, args = (list(map(secrets.in_text, container.get(name) or ())) for name in ("command", "args"))
+    return bundle.Program(container["name"], container["image"], command, args)
 
 
 def _has_claim(pod: SeenPod) -> bool:

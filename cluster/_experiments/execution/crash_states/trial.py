@@ -1,4 +1,4 @@
-"""One state's trial: the pod recovers, its clients read, and the checks judge that."""
+"""One state's trial: the pod recovers, its clients read, the checks judge that, and the pod has to go on."""
 
 from __future__ import annotations
 
@@ -51,16 +51,28 @@ class Trials:
         self.pod = pod
         self._sweep, self._judge = sweep, judge
 
-    async def recover(self, place: Place, history: Sequence[Operation], within: float, *, is_judged: bool) -> Attempt:
-        attempt = await self._attempt(place, history, within, reads=True)
-        if attempt.harm is not None or not is_judged:
-            return attempt
+    async def recover(
+        self, place: Place, history: Sequence[Operation], within: float, *, is_judged: bool, writes: bool
+    ) -> Attempt:
+        """With `writes`, a pod whose reads show no harm also has to take a write, and to keep it over a restart."""
+        async with self.pod.recovery(place, history, within) as recovery:
+            attempt = recovery.attempt
+            await recovery.start()
+            await recovery.read()
+            attempt.has_repaired = not place.is_untouched()
+            if is_judged:
+                self._judge_reads(attempt, history)
+            if writes and attempt.harm is None:
+                await recovery.write_and_restart(self._sweep.may_lose)
+        self._count(attempt)
+        return attempt
+
+    def _judge_reads(self, attempt: Attempt, history: Sequence[Operation]) -> None:
         findings = self._judge.findings([*history, *attempt.reads])
         if wrong := next((each for each in findings if each.outcome == "violated"), None):
             attempt.harm = Harm(wrong.check, _in_words(wrong))
         else:
             attempt.doubt = _doubt(findings, history)
-        return attempt
 
     async def record_recovery(self, place: Place, history: Sequence[Operation], within: float) -> Record:
         """Returns the calls of a recovery. Those of the final reads are among them unless these change the data."""
@@ -68,14 +80,16 @@ class Trials:
         reads = all(each.workload.type in (*READ_BY_ALL, "log") for each in self.pod.readers)
         problem = await order_record(context, RecordRequest(str(folder), self.pod.name, str(place.folder)))
         if not problem:
-            await self._attempt(place, history, within, reads=reads)
+            async with self.pod.recovery(place, history, within) as recovery:
+                await recovery.start(with_clients=reads)
+                if reads:
+                    await recovery.read()
+            self._count(recovery.attempt)
         at_end = await order_record(context, RecordRequest(str(folder)))
         if problem := problem or at_end:
             raise Unjudged(f"its recovery cannot be recorded: {problem}")
         return Record(folder)
 
-    async def _attempt(self, place: Place, history: Sequence[Operation], within: float, *, reads: bool) -> Attempt:
-        attempt = await self.pod.recover(place, history, within, reads=reads)
+    def _count(self, attempt: Attempt) -> None:
         self._sweep.recoveries += 1
         self._sweep.program_seconds += attempt.seconds
-        return attempt
