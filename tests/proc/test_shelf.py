@@ -34,7 +34,7 @@ def test_a_weak_setting_shows_its_published_weakness(tmp_path, name, check):
         options += ("--jobs", "1")  # of runs side by side, the one that ends first would decide
     finding = harness.Shell(tmp_path).data("hunt", f"real/{name}", *options, status=1)["findings"][0]
     if name in ONE_POD:
-        assert (finding["kind"], finding["reason"].split(": ")[1]) == ("crash-states", check)
+        assert (finding["kind"], finding["reason"].split("`")[1]) == ("crash-states", check)
     else:
         assert finding["kind"] == check
 

@@ -5,9 +5,10 @@ The states are tried once, at the end of the run (`execution/crash_states`). So 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
+from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.crash_states import (
@@ -68,8 +69,16 @@ def _judge(run: Run, options: Options) -> Finding:
             tried = f" after {counted(sweep.tried, 'state')}" if sweep.tried else ""
             text = f"the states of pod {sweep.pod} cannot be judged{tried}: {why}"
             return Finding(CHECK, "unknown", text, states, figures=figures, missing="data")
+    gaps = tuple(each for sweep in sweeps for each in _gaps(sweep))
     # The sweep has its own rule of what was at risk, since no fault has struck the run itself.
-    return Finding(CHECK, "ok", "; ".join(map(_success, sweeps)), states, figures=figures, judged=())
+    return Finding(CHECK, "ok", "; ".join(map(_success, sweeps)), states, figures=figures, judged=(), gaps=gaps)
+
+
+def _gaps(sweep: Sweep) -> Iterator[Gap]:
+    if only_read := sweep.without_write if sweep.written else sweep.workloads:
+        yield gap("states-only-read", workloads=", ".join(only_read))
+    elif sweep.may_lose and sweep.sees_losses:  # checks that see no loss at all have a gap of their own
+        yield gap("next-write-may-be-lost", workloads=", ".join(sweep.may_lose))
 
 
 def _violation(sweeps: list[Sweep], states: int, figures: Mapping[str, float]) -> Finding:
@@ -103,11 +112,11 @@ def _success(sweep: Sweep) -> str:
     states = counted(sweep.states, "state") + (" that ext4 can leave" if sweep.order == "ext4" else "")
     inner = f", {sweep.in_recovery} of them from a cut in its recovery" if sweep.in_recovery else ""
     pairs = f"{sweep.pairs_tried} of {counted(sweep.pairs, 'pair')} of call and file in {counted(sweep.calls, 'call')}"
+    written = f", and took a write and restarted on {sweep.written}" if sweep.written else ""
     scope = f"{sweep.left_out} more gave a check too little to judge; together they" if sweep.left_out else "they"
     return (
-        f"pod {sweep.pod} recovered from {states}{inner}, as judged by {checks}; {scope} cover {pairs}, and "
-        + _ENDINGS[sweep.ending]
-        + _assumption(sweep)
+        f"pod {sweep.pod} recovered from {states}{inner}, as judged by {checks}{written}; "
+        f"{scope} cover {pairs}, and " + _ENDINGS[sweep.ending] + _assumption(sweep)
     )
 
 

@@ -25,6 +25,8 @@ WORDS: Mapping[str, str] = {
     "failures-uncounted": "no check counts the failed requests of {workloads}",
     "data-unjudged": "no check judges the data of {workloads}",
     "losses-unjudged": "no check looks for lost writes of {workloads}",
+    "states-only-read": "the workload {workloads} made no write after a recovery, so its crash states were only read",
+    "next-write-may-be-lost": "the checks of {workloads} allow losses, even of the write after a recovery",
     "stale-reads-allowed": "later reads lacked {elements}, and `{check}` allows that without `linearizable: true`",
     "duplicates-allowed": "`{check}` saw {duplicates}, and allows that without `duplicates: false`",
     "unsynced-kept": "`{fault}` kept what was not synced, which a plain `poweroff` would lose",

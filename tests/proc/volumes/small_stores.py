@@ -1,4 +1,4 @@
-"""Twelve stores of a set, each with one bug that only a power cut shows, and with `mended` its twin.
+"""Fourteen stores of a set, each with one bug that only a power cut shows, and with `mended` its twin.
 
 `small_stores.py NAME [mended]` answers the requests of a client on its standard input. With PORT in its environment
 it answers them on that port, and with HOST it is the client that passes them on. It needs only the standard library.
@@ -244,6 +244,23 @@ class Rewrites(Log):
             write_file("log", contents("log")[:length])
 
 
+class Leftover(Snapshot):
+    """Going on: it refuses to write while the temporary file of an earlier write is there."""
+
+    def save(self, data):
+        if os.path.exists(f"{DATA}/new") and not MENDED:
+            sys.exit("error: another write is under way")
+        replace("db", data)
+
+
+class KeepsTail(Log):
+    """Going on: it appends behind a torn record, where no later start reads."""
+
+    def drop_tail(self, length):
+        if MENDED:
+            super().drop_tail(length)
+
+
 STORES = {
     "no-sync": NoSync,
     "late-sync": LateSync,
@@ -257,6 +274,8 @@ STORES = {
     "no-folder-sync": NoFolderSync,
     "segments": Segments,
     "rewrites": Rewrites,
+    "leftover": Leftover,
+    "keeps-tail": KeepsTail,
 }
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from cluster._experiments.execution import run_directory
-from cluster._experiments.history.crash_states import sweeps_in
+from cluster._experiments.history.crash_states import AFTER_READS, sweeps_in
 from cluster._world.proc.volumes.servers import unavailable
 from tests.proc.harness import Shell
 
@@ -27,6 +27,8 @@ BUGS = {
     "no-folder-sync": ("set: ", "the rename of /data/new to /data/db", True),
     "segments": ("set: ", "the creation of /data/segment-", False),
     "rewrites": ("set: ", "again in the recovery", True),
+    "leftover": ("another write is under way", "/data/new", True),
+    "keeps-tail": ("after a restart", "of /data/log", True),
 }
 """For each store, words of its harm and of its cause, and whether ext4 can leave that state."""
 
@@ -81,8 +83,8 @@ def play(folder, document, status):
 
 def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tmp_path):
     verdict, sweep = play(tmp_path, scenario("header-first", order="ext4", states=24), 1)
-    assert verdict["reason"].startswith('crash-states: pod default/db no longer starts: "error: the header counts')
-    assert "ext4 can leave this state" in verdict["reason"]
+    assert verdict["reason"].startswith("crash-states: after a power cut, pod default/db no longer starts")
+    assert sweep.findings[0].ext4
     bundle = shutil.move(tmp_path / "run" / sweep.findings[0].bundle, tmp_path / "sent")
     [cut] = json.loads((bundle / "finding.json").read_text())["cuts"]
     [harmed] = [each for each in cut["calls"] if each["fate"] != "kept"]
@@ -94,11 +96,16 @@ def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tm
     assert whole[: harmed["offset"]] == damaged[: harmed["offset"]]
     for name in ("output.log", "README.txt", "index.html"):
         assert "the header counts a record that is not there" in (bundle / name).read_text()
+    for name in ("README.txt", "index.html"):
+        text = (bundle / name).read_text()
+        assert "After a power cut, the program no longer starts." in text
+        assert "the image python:3.12-slim, and runs `python3 -S /app/store.py header-first`" in text
 
     shell, replay = Shell(tmp_path), bundle / "replay.yaml"
     assert "pods:a=db" in replay.read_text()
     assert "no longer starts" in shell.run("run", "sent/replay.yaml", "--no-report", status=1)
-    replay.write_text(replay.read_text().replace('sys.exit("error: the header counts', 'print("', 1))
+    mended = replay.read_text().replace('sys.exit("error: the header counts', 'self.end = PAGE + length; print("', 1)
+    replay.write_text(mended)
     assert "recovered from the bundle's state" in shell.run("run", "sent/replay.yaml", "--no-report", "--details")
 
 
@@ -113,6 +120,8 @@ def test_each_bug_is_found_with_its_cause(name, tmp_path):
     archives = {path.name for path in bundle.glob("*.tar.gz")}
     assert ("first-cut.tar.gz" in archives) == (name == "rewrites")
     assert all(each in (bundle / "README.txt").read_text() for each in archives)
+    if first.kind in AFTER_READS:
+        assert first.harm in Shell(tmp_path).run("run", str(bundle / "replay.yaml"), "--no-report", status=1)
 
 
 @pytest.mark.soak
@@ -120,7 +129,7 @@ def test_each_bug_is_found_with_its_cause(name, tmp_path):
 def test_no_twin_is_blamed(name, tmp_path):
     verdict, sweep = play(tmp_path, scenario(name, "mended"), 0)
     assert sweep.pairs_tried == sweep.pairs
-    assert verdict["risk"]["states"] == sweep.states >= 10
+    assert verdict["risk"]["states"] == sweep.written == sweep.states >= 10
     if name in ("no-sync", "two-renames"):
         assert bool(verdict["risk"]["recorded_removals"]) == (name == "two-renames")
 

@@ -1,10 +1,10 @@
 """The verdict on crash states says what a sweep has assumed, and what it has left undone."""
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 import pytest
 
-from cluster._experiments.history.crash_states import FINALS, CrashFinding, Sweep
+from cluster._experiments.history.crash_states import FINALS, NO_WRITE, CrashFinding, Sweep
 from tests.cluster.experiments.checkers.runs import run, run_check
 
 
@@ -39,3 +39,22 @@ def test_a_finding_says_how_far_it_can_be_trusted(fields, last_line):
     finding = judged(findings=[FOUND], **fields)
     assert finding.outcome == "violated"
     assert finding.because[-1].endswith(last_line)
+
+
+def test_the_first_line_is_short_and_the_cause_follows():
+    finding = judged(findings=[replace(FOUND, kind=NO_WRITE)])
+    assert finding.summary == "after a power cut, pod default/db takes no more writes"
+    assert finding.because[1] == "this happens if the power fails early; ext4 can leave this state"
+
+
+@pytest.mark.parametrize(
+    ("fields", "keys"),
+    [
+        ({"written": 5}, []),
+        ({}, ["states-only-read"]),
+        ({"written": 5, "without_write": ["seats"]}, ["states-only-read"]),
+        ({"written": 5, "may_lose": ["register"]}, ["next-write-may-be-lost"]),
+    ],
+)
+def test_a_green_sweep_says_where_no_write_had_to_be_kept(fields, keys):
+    assert [each.key for each in judged(workloads=["set"], **fields).gaps] == keys

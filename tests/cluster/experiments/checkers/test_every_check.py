@@ -181,7 +181,7 @@ VIOLATIONS = {
         "to worker-1 and then to worker-2",
     ),
     "observer-never-goes-back": (added(pod("p", 2), pod("p", 1)), "resourceVersion 1 at 3.000 s, after 2 at 0.000 s"),
-    "crash-states": (run(finals={FINALS: [asdict(SWEEP)]}), "it no longer starts, if the power fails early"),
+    "crash-states": (run(finals={FINALS: [asdict(SWEEP)]}), "pod default/db does not recover"),
 }
 """By check: a run that violates it, and words of the finding."""
 

@@ -2,7 +2,9 @@
 
 import asyncio
 import itertools
+from contextlib import nullcontext
 from random import Random
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -12,7 +14,7 @@ from cluster._experiments.execution.crash_states.plan import Plan
 from cluster._experiments.execution.crash_states.recovery import Attempt, Harm
 from cluster._experiments.execution.crash_states.search import Limits, Search
 from cluster._experiments.execution.crash_states.trial import Trials, Unjudged
-from cluster._experiments.history.crash_states import Sweep
+from cluster._experiments.history.crash_states import NO_WRITE, Sweep
 from cluster._experiments.history.record import Operation
 from tests.cluster.experiments.execution.scripted_records import Script
 
@@ -29,11 +31,12 @@ class Store:
     def repairs(self, files):
         return files.get("mark") and not files["log"]
 
-    async def recover(self, place, history, within, *, is_judged):
+    async def recover(self, place, history, within, *, is_judged, writes):
         files = self.files(place)
         if self.repairs(files):
             (place.folder / "data/db").write_bytes(b"repaired")
-        return Attempt(harm=None if files["db"] else Harm("start", "db is empty", "db is empty"))
+        harm = None if files["db"] else Harm("start", "db is empty", "db is empty")
+        return Attempt(harm=harm, has_repaired=not place.is_untouched())
 
     async def record_recovery(self, place, history, within):
         script, files = Script(next(self.folders)), self.files(place)
@@ -102,7 +105,7 @@ class Strict(Store):
         super().__init__(folder)
         self.fatal = fatal
 
-    async def recover(self, place, history, within, *, is_judged):
+    async def recover(self, place, history, within, *, is_judged, writes):
         return Attempt(harm=Harm("start", "bad", "bad") if self.files(place)["db"] == self.fatal else None)
 
 
@@ -127,9 +130,9 @@ class TwoChecks:
     def __init__(self, doubt):
         self.doubt, self.is_new = doubt, False
 
-    async def recover(self, place, history, within, *, reads):
+    def recovery(self, place, history, within):
         self.is_new = (place.folder / "data/db").read_bytes() == b"new"
-        return Attempt()
+        return nullcontext(AsyncMock(attempt=Attempt()))
 
     def findings(self, operations):
         return [Finding("set", "ok", "holds"), *([] if self.is_new else [self.doubt])]
@@ -180,3 +183,54 @@ def test_second_cuts_take_a_quarter_of_a_small_search(states, in_recovery, tmp_p
         script.write("db", 0, b"n%02d" % number).sync("db")
     sweep = swept(script, BusyStore(tmp_path), states=states)
     assert (sweep.states, sweep.in_recovery) == (states, in_recovery)
+
+
+class Stuck(Store):
+    """It takes no write while it has a file of this name."""
+
+    def __init__(self, folder, name):
+        super().__init__(folder)
+        self.name = name
+
+    async def recover(self, place, history, within, *, is_judged, writes):
+        if writes and self.name in self.files(place):
+            return Attempt(harm=Harm(NO_WRITE, "it is stuck"))
+        return Attempt(has_written=writes)
+
+
+def amid_updates(folder):
+    script = Script(folder).create("db").create("new").begin()
+    return script.write("new", 0, b"n").sync("new").rename("new", "db").sync("").create("new")
+
+
+def test_a_file_that_blocks_writes_is_found_although_both_ends_of_the_record_have_it(tmp_path):
+    assert {each.kind for each in swept(amid_updates(tmp_path), Stuck(tmp_path, "new")).findings} == {NO_WRITE}
+
+
+def test_no_state_is_blamed_if_the_pod_takes_a_write_on_none(tmp_path):
+    with pytest.raises(Unjudged, match="even on undamaged files, it is stuck"):
+        swept(amid_updates(tmp_path), Stuck(tmp_path, "db"))
+
+
+def test_every_state_gets_a_write(tmp_path):
+    sweep = swept(amid_updates(tmp_path), Stuck(tmp_path, "absent"))
+    assert sweep.written == sweep.states > 1
+
+
+class Counting(Store):
+    """Its `db` needs a byte for each acknowledged write."""
+
+    async def recover(self, place, history, within, *, is_judged, writes):
+        is_short = len(self.files(place)["db"]) < sum(o.outcome == "ok" for o in history)
+        return Attempt(harm=Harm("set", "lost") if is_short else None)
+
+
+def test_a_missing_sync_before_an_acknowledgement_is_found_among_many_other_calls(tmp_path, seed):
+    script, adds = Script(tmp_path).create("db").begin(), []
+    for number in range(1, 4):
+        for name in "ghijklmn":
+            script.create(f"{name}{number}").sync("").write(f"{name}{number}", 0, b"x").sync(f"{name}{number}")
+        script.create("new").write("new", 0, b"x" * number).sync("new").rename("new", "db")
+        adds.append(Operation("client", 0, "add", "key", number, 0.0, script.time + 0.5, "ok"))
+    [finding] = swept(script, Counting(tmp_path), adds, states=1, seed=seed).findings
+    assert "the rename of /data/new to /data/db" in finding.cause
