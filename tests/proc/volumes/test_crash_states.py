@@ -101,6 +101,10 @@ def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tm
         assert "After a power cut, the program no longer starts." in text
         assert "the image python:3.12-slim, and runs `python3 -S /app/store.py header-first`" in text
 
+    # The bundles of earlier releases lack these fields.
+    data = json.loads((bundle / "finding.json").read_text())
+    del data["programs"], data["headline"], data["kind"]
+    (bundle / "finding.json").write_text(json.dumps(data))
     shell, replay = Shell(tmp_path), bundle / "replay.yaml"
     assert "pods:a=db" in replay.read_text()
     assert "no longer starts" in shell.run("run", "sent/replay.yaml", "--no-report", status=1)
