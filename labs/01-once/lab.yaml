@@ -1,6 +1,6 @@
 format: 1
 title: Exactly once, over a network that loses and repeats
-version: 2
+version: 3
 hours: 3
 trials: [once]
 parameters:

@@ -1,6 +1,6 @@
 format: 1
 title: Replicate one log
-version: 3
+version: 4
 hours: 8
 builds_on: {raft.py: 02-election}
 imports: [cluster.labs.raft]

@@ -1,6 +1,6 @@
 format: 1
 title: Survive the loss of power
-version: 4
+version: 5
 hours: 8
 extends: 03-log
 builds_on: {raft.py: 03-log}

@@ -1,6 +1,6 @@
 format: 1
 title: Reads, and both answers to a partition
-version: 3
+version: 4
 hours: 6
 extends: 03-log
 builds_on: {raft.py: 04-disks}

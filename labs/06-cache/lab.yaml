@@ -1,6 +1,6 @@
 format: 1
 title: A cache that lists, watches and begins again
-version: 3
+version: 4
 hours: 4
 trials: [cache, cache-orders]
 search: cache

@@ -24,7 +24,7 @@ late-response-taken:
   replace: {"max(self.revision, ": "max(0, "}
 relist-not-reported:
   check: changes-reported
-  says: reported \[\]
+  says: reported no change,
   replace:
     "listed = {": "callback, self.callback = self.callback, lambda *_: None; listed = {"
     "self.advance(revision)": "self.advance(revision); self.callback = callback"

@@ -1,6 +1,6 @@
 format: 1
 title: One pod on each node
-version: 3
+version: 4
 hours: 5
 hidden: 100
 imports: [cluster.controllers.plan]

@@ -20,7 +20,7 @@ status-at-every-look:
   replace: {'not status.items() <= daemonset["status"].items()': "True"}
 failed-pods-stay:
   check: daemonset-coverage
-  says: with the pods \['Failed'\]
+  says: leaves a failed pod
   replace: {' and pod["status"]["phase"] != "Failed"': ""}
 spares-counted:
   check: status-true
@@ -32,7 +32,7 @@ names-from-the-builtin-hash:
   replace: {"{name}-{node}": "{name}-{abs(hash(node))}"}
 empty-label-is-no-label:
   check: daemonset-coverage
-  says: "its labels are .*': ''"
+  says: has the label .*=""
   replace: {'SPARE_LABEL not in n["metadata"]["labels"]': 'not n["metadata"]["labels"].get(SPARE_LABEL)'}
 pods-known-by-their-names:
   check: created-once
@@ -48,12 +48,12 @@ no-uid-when-the-node-is-gone:
   replace: {'pod["metadata"]["uid"])': 'pod["metadata"]["uid"] if view.get("Node", "", pod["spec"]["nodeName"]) else None)'}
 names-joined-without-a-mark:
   check: daemonset-coverage
-  says: with the pods \[\]
+  says: leaves no pod
   search: true
   replace: {"{name}-{node}": "{name}{node}"}
 names-from-a-short-digest:
   check: daemonset-coverage
-  says: with the pods \[\]
+  says: leaves no pod
   search: true
   replace: {"{name}-{node}": "{name}-{sha256(node.encode()).hexdigest()[:3]}", "SPARE_LABEL =": "from hashlib import sha256\nSPARE_LABEL ="}
 new-name-after-a-failed-pod:

@@ -1,6 +1,6 @@
 format: 1
 title: Place pods on nodes
-version: 4
+version: 5
 hours: 5
 hidden: 100
 trials: [scheduler, scheduler-varied]

@@ -20,7 +20,7 @@ failed-bind-forgotten:
   replace: {"self.placed.pop(name_of(pod), None)": pass}
 selector-ignored:
   check: placed-as-asked
-  says: lacks the labels
+  says: lacks the label
   replace: {'pod["spec"]["nodeSelector"]': "{}"}
 ports-ignored:
   check: ports-distinct

@@ -1,6 +1,6 @@
 format: 1
 title: Lost nodes, and a leader with a lease
-version: 3
+version: 4
 hours: 6
 hidden: 100
 imports: [cluster.controllers.plan]

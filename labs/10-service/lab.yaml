@@ -1,6 +1,6 @@
 format: 1
 title: The proxy behind a Service
-version: 5
+version: 6
 hours: 4
 hidden: 100
 imports:

@@ -1,10 +1,10 @@
 unready-endpoints-served:
   check: proxies-follow
-  says: has \['10.1.*where Service and slices say \[
+  says: has the endpoint.*where Service and slices say (the|no) endpoint
   replace: {'entry["conditions"]["ready"]': "True"}
 endpoints-never-leave:
   check: proxies-follow
-  says: has \['10.1.*where Service and slices say \[
+  says: has the endpoint.*where Service and slices say (the|no) endpoint
   replace: {"self.update(self.slices, old, new)": "self.update(self.slices, old, new or old)"}
 rules-never-removed:
   check: proxies-follow

@@ -1,6 +1,6 @@
 format: 1
 title: A key-value store on your Raft
-version: 5
+version: 6
 hours: 8
 extends: 03-log
 builds_on: {raft.py: 04-disks}

@@ -1,6 +1,6 @@
 format: 1
 title: Snapshots and a log that stays short
-version: 4
+version: 5
 hours: 12
 builds_on: {raft.py: 04-disks, kv.py: 12-kv}
 imports: [cluster.labs.raft]

@@ -1,6 +1,6 @@
 format: 1
 title: Change the members
-version: 5
+version: 6
 hours: 12
 builds_on: {raft.py: 13-snapshots}
 imports: [cluster.labs.raft]

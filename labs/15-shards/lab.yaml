@@ -1,6 +1,6 @@
 format: 1
 title: Shards that move, and transactions across two
-version: 5
+version: 6
 hours: 16
 extends: 03-log
 builds_on: {raft.py: 04-disks}

@@ -83,7 +83,7 @@ def by_rubric(grade: Grade) -> list[str]:
     """Returns the sentence on the points that the rubric withholds, if it withholds any."""
     if not grade.withheld:
         return []
-    why = f"a solution that breaks {', '.join(grade.unsafe[:3])} has at most {grade.points} points"
+    why = f"a solution that breaks {', '.join(grade.unsafe[:3])} in an unsafe way has at most {grade.points} points"
     return [f"the rubric {grade.rubric} (minus {grade.withheld}): {why}"]
 
 

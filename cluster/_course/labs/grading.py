@@ -5,15 +5,16 @@ from __future__ import annotations
 import hmac
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
-from itertools import zip_longest
+from itertools import chain, zip_longest
 from random import Random
 from typing import Any
 
 from cluster._course.labs import answers as answer_sheets
 from cluster._course.labs.definition import OTHER_RULES, Check, Lab
 from cluster._course.labs.process.client import SolutionError, one_line
+from cluster._course.labs.process.parallel import in_order
 from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, most_if_unsafe
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Failure, Simulation, Solution, StopTrial
@@ -65,7 +66,7 @@ class Grade:
     """Whether `error` is the grading machine's. The student then has no points yet, which is not 0 points."""
     rubric: str = POINTS
     unsafe: Sequence[str] = ()
-    """The rules of safety that the solution has broken."""
+    """The rules that the solution has broken in an unsafe way."""
     copies: Sequence[str] = ()
     """The remarks on code that equals another's. They are for the teacher alone, and cost no point."""
 
@@ -118,7 +119,26 @@ def play(
             return
 
 
-def failures_of(sim: Simulation) -> list[Failure]:
+@dataclass(frozen=True, slots=True)
+class Played:
+    """What a grade needs of a trial's `Simulation`. It can pass between processes."""
+
+    seed: int
+    judged: set[str]
+    failures: dict[str, Failure]
+    error: str
+    notes: list[str]
+
+
+def _play_seed(solution: Solution, seed: int) -> list[Played]:
+    trials = []
+    for sim in play(solution, seed):
+        notes = _changed_globals(solution) if seed == solution.seeds[0] and not sim.error else []
+        trials.append(Played(seed, sim.judged, sim.failures, sim.error, notes))
+    return trials
+
+
+def failures_of(sim: Simulation | Played) -> list[Failure]:
     """A broken duty does no harm by itself; it gets the first harm that followed it."""
     found = list(sim.failures.values())
     harms = [next((f"{f.saw} (at {f.time:.3f} s)" for f in found[n:] if f.saw), "") for n in range(len(found))]
@@ -140,17 +160,18 @@ class Tally:
         self._failed: dict[str, dict[int, Failure]] = {}
         self._seeds: set[int] = set()
         self._found: dict[str, Failure] = {}
-        self._broken: dict[str, None] = {}
+        self._unsafe: dict[str, Failure] = {}
         self.error = ""
         self.error_seed: int | None = None
 
-    def add(self, sim: Simulation) -> None:
+    def add(self, sim: Simulation | Played) -> None:
         self._seeds.add(sim.seed)
         for rule in sim.judged:
             self._judged.setdefault(self._check_of(rule), set()).add(sim.seed)
         for failure in failures_of(sim):
             self._failed.setdefault(self._check_of(failure.rule), {}).setdefault(sim.seed, failure)
-        self._broken |= dict.fromkeys(sim.failures)
+            if failure.unsafe:
+                self._unsafe.setdefault(failure.rule, failure)
         if sim.error:
             self.error, self.error_seed = sim.error, sim.seed
 
@@ -174,11 +195,12 @@ class Tally:
     def _count(self, found: Failure | None) -> None:
         if found:
             self._found[explore.check_of(self._lab, found.rule)] = found
-            self._broken[found.rule] = None
+            if found.unsafe:
+                self._unsafe.setdefault(found.rule, found)
 
     def unsafe(self) -> list[str]:
-        """Returns the broken rules of safety for which the lab has a check."""
-        return [rule for rule in self._broken if rule in SAFETY_RULES and self._check_of(rule) in self._lab.checks]
+        """Returns the unsafely broken rules for which the lab has a check."""
+        return [rule for rule in self._unsafe if self._check_of(rule) in self._lab.checks]
 
     def scores(self, *, hidden: bool) -> list[Score]:
         return [self._score(name, check) for name, check in self._lab.checks.items() if hidden or not check.hidden]
@@ -188,6 +210,14 @@ class Tally:
 
     def _held(self, name: str) -> int:
         return len(self._judged.get(name, ())) - len(self._failed.get(name, ()))
+
+    def _example(self, name: str) -> Failure:
+        """Returns the failure of the seeds that explains a check. One that limits the points comes first."""
+        if self._lab.rubric == SAFETY:
+            for rule, failure in self._unsafe.items():
+                if self._check_of(rule) == name and not failure.order:
+                    return failure
+        return next(iter(self._failed[name].values()))
 
     def _score(self, name: str, check: Check) -> Score:
         failed, held, seeds = self._failed.get(name, {}), self._held(name), len(self._seeds)
@@ -206,7 +236,7 @@ class Tally:
                 reason = f"holds in every seed that tests it ({held} of the {seeds})"
         if failed and points < check.points:
             reason = f"broken in {len(failed)} of {seeds} seeds"
-            return Score(name, points, check.points, reason, next(iter(failed.values())))
+            return Score(name, points, check.points, reason, self._example(name))
         if name in self._found:
             return Score(name, 0, check.points, "broken in an order that the search found", self._found[name])
         return Score(name, points, check.points, reason, unknown=unknown)
@@ -246,13 +276,13 @@ def grade(
     """Returns the grade under these seeds. The search goes `search` times as far as the lab's does."""
     lab, tally = solution.lab, Tally(solution.lab)
     notes: list[str] = []
-    for seed in seeds:
-        for sim in play(solution, seed):
-            tally.add(sim)
-            if seed == seeds[0] and not sim.error:
-                notes += _changed_globals(solution)
-        if tally.error:
-            break
+    solution = replace(solution, seeds=seeds)
+    with closing(in_order(solution, _play_seed, seeds)) as results:
+        for played in chain.from_iterable(results):
+            tally.add(played)
+            notes += played.notes
+            if tally.error:
+                break
     own: list[Simulation] = []
     if not tally.error:
         own = list(play(solution, own_seed(student), traced=True))

@@ -17,7 +17,7 @@ from cluster._base.formats import FIELD
 from cluster._course.labs.definition import COURSE, OTHER_RULES, Lab
 from cluster._course.labs.grading import QUESTION_POINTS, own_seed
 from cluster._course.labs.ours import first_text
-from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, most_if_unsafe
+from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, UNSAFE_WAYS, VERSION, most_if_unsafe
 from cluster._course.labs.submission import ANSWERS, FORMAT, IDENTITY, Submission, read_submission
 from cluster._course.labs.trials.registry import RULES
 
@@ -89,7 +89,7 @@ def _files(
     noted = list(dict.fromkeys((*ours_before, *ours)))
     identity = f"{FIELD}: {FORMAT}\nlab: {address}\nstudent: {author}\n"
     if lab.rubric != POINTS:
-        identity += f"rubric: {lab.rubric}\n"
+        identity += f"rubric: {lab.rubric}\nrubric_version: {VERSION}\n"
     questions = "".join(f"\n# {text}\n{name}:\n" for name, text in lab.questions.items())
     return {
         **skeleton,
@@ -148,4 +148,7 @@ def _on_safety(lab: Lab) -> list[str]:
     if lab.rubric != SAFETY or not rules:
         return []
     most = sum(check.points for check in lab.checks.values()) + QUESTION_POINTS * len(lab.questions)
-    return [f"A solution has at most {most_if_unsafe(most)} points if it breaks one of these: {', '.join(rules)}."]
+    lines = [f"A solution has at most {most_if_unsafe(most)} points if it breaks one of these: {', '.join(rules)}."]
+    if ways := [f"- It {UNSAFE_WAYS[name]} ({name})." for name in lab.checks if name in UNSAFE_WAYS]:
+        lines += ["The same limit applies in these cases:", "", *ways]
+    return lines

@@ -9,7 +9,7 @@ from __future__ import annotations
 import heapq
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import count
 from random import Random
@@ -18,6 +18,7 @@ from typing import Any, TypeVar, cast
 from cluster._course.labs.definition import OTHER_RULES, Lab
 from cluster._course.labs.process.client import SolutionError, SolutionProcess, one_line
 from cluster._course.labs.process.values import NonsenseError, readers
+from cluster._course.labs.rubrics import SAFETY_RULES, VERSION, can_be_unsafe
 from cluster._course.labs.shells import Shell
 from cluster._course.labs.trace import Trace
 from cluster._experiments.history.record import Recorder
@@ -39,6 +40,11 @@ class Solution:
     parameters: Mapping[str, Any]
     process: SolutionProcess
     hidden: bool = False
+    seeds: Sequence[int] = ()
+    """All seeds of the grading in their order, if they are known beforehand."""
+    jobs: int = 1
+    """So many seeds, or rows of a sweep, may be played at a time."""
+    rubric_version: int = VERSION
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +62,8 @@ class Failure:
     """The order that leads to it, as `--order` takes it, if the search has found it."""
     steps: tuple[str, ...] = ()
     """The steps of that order, as numbered sentences."""
+    unsafe: bool = False
+    """Whether it can lose a write or give a wrong answer. The other failures only delay or waste."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +92,7 @@ class Simulation:
         self.now = 0.0
         self.history = Recorder()
         self.failures: dict[str, Failure] = {}
-        """The first of each rule, in the order of time."""
+        """The first unsafe failure of each rule, or else its first, in the order of time."""
         self.judged: set[str] = set()
         self.only: Collection[str] | None = None
         """If not None, other rules are not judged."""
@@ -191,24 +199,32 @@ class Simulation:
             self.trace.moment(self.now, text)
             self.trace.scenes.append((self.now, text, fault, seconds))
 
-    def require(self, holds: object, rule: str, sentence: str, saw: str = "") -> bool:
+    def require(self, holds: object, rule: str, sentence: str, saw: str = "", *, unsafe: bool = False) -> bool:
+        """Judges a rule. For one of `rubrics.UNSAFE_WAYS`, `unsafe` says whether a failure would be of that way."""
         check = self.solution.lab.checks.get(rule)
         if (check and check.hidden and not self.solution.hidden) or (self.only is not None and rule not in self.only):
             return bool(holds)
         self.judged.add(rule)
-        if not holds and rule not in self.failures:
+        if holds:
+            return True
+        unsafe = rule in SAFETY_RULES or (unsafe and can_be_unsafe(rule, self.solution.rubric_version))
+        if unsafe and rule in self.failures and not self.failures[rule].unsafe:
+            del self.failures[rule]
+        if rule not in self.failures:
             sentence, saw = one_line(sentence), one_line(saw)
-            self.failures[rule] = Failure(rule, sentence, saw, self.seed, self.trial, self.now, self._scene)
+            self.failures[rule] = Failure(
+                rule, sentence, saw, self.seed, self.trial, self.now, self._scene, unsafe=unsafe
+            )
             if self.trace:
                 self.trace.moment(self.now, sentence, rule)
             paid = check or self.solution.lab.checks.get(OTHER_RULES)
             if rule == self._stop_at or (self._stop_at == ANY_LOSS and paid and not paid.share):
                 raise StopTrial
-        return bool(holds)
+        return False
 
-    def insist(self, holds: object, rule: str, sentence: str, saw: str = "") -> None:
+    def insist(self, holds: object, rule: str, sentence: str, saw: str = "", *, unsafe: bool = False) -> None:
         """For what the rest of the trial builds on."""
-        if not self.require(holds, rule, sentence, saw):
+        if not self.require(holds, rule, sentence, saw, unsafe=unsafe):
             raise StopTrial
 
 

@@ -21,7 +21,7 @@ from cluster._course.labs.handins.tree import File, Name, Tree, is_archive
 from cluster._course.labs.ours import imported, with_ours
 from cluster._course.labs.process.client import SolutionProcess, one_line
 from cluster._course.labs.process.signals import ATTEMPTS, KilledError
-from cluster._course.labs.rubrics import POINTS, RUBRICS
+from cluster._course.labs.rubrics import POINTS, RUBRICS, SAFETY, VERSION
 from cluster._course.labs.simulation import Solution
 
 IDENTITY, ANSWERS = "student.yaml", "answers.yaml"
@@ -57,6 +57,7 @@ class Submission:
     """These parameters take the place of those that are drawn from the student's name."""
     rubric: str = ""
     """The rubric under which the folder was started. It is empty without a student.yaml."""
+    rubric_version: int = VERSION
 
     def options(self, lab: Lab, student: str) -> list[str]:
         """Returns the options of `lab check` for what the folder does not say."""
@@ -130,7 +131,9 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))
     seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
     found = Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
-    return replace(found, rubric=_rubric_in(identity))
+    rubric = _rubric_in(identity)
+    is_first_version = rubric == SAFETY and "rubric_version" not in identity
+    return replace(found, rubric=rubric, rubric_version=1 if is_first_version else VERSION)
 
 
 def _notes_on_choice(hand_in: HandIn, chosen: Name, others: Sequence[Name]) -> list[str]:
@@ -220,6 +223,7 @@ def grade_submission(
     wrap: Sequence[str] = (),
     search: float | None = None,
     rubric: str = "",
+    jobs: int = 1,
 ) -> grading.Grade:
     """Returns the grade of a folder. The search goes `search` times as far as the lab's does. By default it goes all
     the way, but a check with fewer seeds than the public ones is meant to be quick, and searches that much less.
@@ -229,9 +233,12 @@ def grade_submission(
     if search is None:
         search = 1 if hidden else min(1, len(seeds) / lab.public)
     lab = replace(lab, rubric=rubric or submission.rubric or lab.rubric)
+    if rubric == SAFETY and submission.rubric_version != VERSION:
+        note = "the folder's handout names fewer unsafe mistakes than the rubric under which it was graded"
+        submission = replace(submission, rubric_version=VERSION, notes=[*submission.notes, note])
     for _ in range(ATTEMPTS):
         try:
-            return _grade_once(lab, submission, student, seeds, hidden, wrap, search)
+            return _grade_once(lab, submission, student, seeds, hidden, wrap, search, jobs)
         except KilledError as error:
             grade = grading.ungraded(lab, student, f"in {ATTEMPTS} attempts {error}")
     return replace(grade, folder=one_line(str(submission.folder), 4096), postponed=True)
@@ -245,6 +252,7 @@ def _grade_once(
     hidden: bool,
     wrap: Sequence[str],
     search: float,
+    jobs: int,
 ) -> grading.Grade:
     parameters = submission.parameters(lab, student)
     problem = submission.problem(lab, parameters)
@@ -261,7 +269,8 @@ def _grade_once(
         notes += _notes_on_identity(lab, submission, student)
         seconds = grading.cpu_seconds(len(seeds) * lab.effort, search if lab.search else 0)
         with SolutionProcess(seconds, wrap) as process:
-            solution = Solution(lab, with_ours(lab, submission.files, parameters), parameters, process, hidden)
+            files, version = with_ours(lab, submission.files, parameters), submission.rubric_version
+            solution = Solution(lab, files, parameters, process, hidden, jobs=jobs, rubric_version=version)
             try:
                 grade = grading.grade(solution, student, seeds, answers, search)
             except (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, RecursionError) as error:

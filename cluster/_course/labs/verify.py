@@ -17,6 +17,15 @@ from cluster._course.labs.simulation import Solution
 CAUGHT_SHARE = 0.95
 SEARCHED_SETS = 4
 """The search differs between students only in their parameters, so a few of them are enough."""
+_REWORDED = {
+    r"reported \[\]": "reported no change,",
+    r"with the pods \['Failed'\]": "leaves a failed pod",
+    r"with the pods \[\]": "leaves no pod",
+    "its labels are .*': ''": 'has the label .*=""',
+    "lacks the labels": "lacks the label",
+    r"has \['10.1.*where Service and slices say \[": "has the endpoint.*where Service and slices say (the|no) endpoint",
+}
+"""A teacher's copy of a lab of an earlier release has these `says`. Each stands for the sentence of today."""
 
 Line = tuple[bool, str]
 """Whether it is as it should be, and what was found."""
@@ -95,13 +104,17 @@ def _searched_reference(solution: Solution, factor: float) -> Line:
     return not problem, f"reference: {problem or 'the search finds nothing'}"
 
 
+def _says(wrong: WrongSolution, sentence: str) -> bool:
+    return bool(re.search(_REWORDED.get(wrong.says, wrong.says), sentence))
+
+
 def _catch_by_search(solution: Solution, wrong: WrongSolution) -> Line:
     failure = explore.search(solution, 1).found
     if failure is None:
         return False, "it keeps its points"
     if explore.check_of(solution.lab, failure.rule) != wrong.check:
         return False, f"{failure.rule}: {failure.sentence}"
-    return bool(re.search(wrong.says, failure.sentence)), failure.sentence
+    return _says(wrong, failure.sentence), failure.sentence
 
 
 def _catch(solution: Solution, wrong: WrongSolution, student: int) -> Line:
@@ -120,7 +133,7 @@ def _catch(solution: Solution, wrong: WrongSolution, student: int) -> Line:
             if failure := next(paid, None):
                 failed, trials = failed + 1, [sim.trial]
                 if grading.points_for(check, failed, len(seeds)) < check.points:
-                    return bool(re.search(wrong.says, failure.sentence)), failure.sentence
+                    return _says(wrong, failure.sentence), failure.sentence
                 break
             if sim.error:
                 return False, sim.error

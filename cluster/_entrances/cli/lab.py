@@ -24,6 +24,7 @@ from cluster._course.labs.definition import Lab, is_source, load_lab, shipped_fo
 from cluster._course.labs.handins import exports
 from cluster._course.labs.ours import with_ours
 from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.process.parallel import usable_cores
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 from cluster._course.labs.submission import IDENTITY, Submission, grade_submission, read_submission, submission_of
@@ -171,6 +172,7 @@ def _earlier_work(folder: Path) -> Submission:
 @click.option("--order", metavar="STEPS", help="Play this order of the search alone, and write its trace and its page.")
 @junit_option
 @click.option("--classroom50", type=OUTPUT, help="Write the result.json of Classroom 50.")
+@click.option("--jobs", type=click.IntRange(1, 256), help="Play so many seeds at a time; by default one a core.")
 def check_command(
     folder: Path,
     name: str,
@@ -184,6 +186,7 @@ def check_command(
     search: float | None = None,
     order: str | None = None,
     chosen: Sequence[str] = (),
+    jobs: int | None = None,
 ) -> int:
     """Judge a solution under the public seeds. Exit status: 0 full points, 1 fewer, 2 it could not be judged."""
     alone = seed is not None or order is not None
@@ -214,7 +217,8 @@ def check_command(
         return _replay(lab, submission, student, seed or 0, rule, show, order)
     if search and not lab.search:
         raise UsageError(f"lab {lab.name} has no search", place="--search")
-    grade = grade_submission(lab, submission, student, range(seeds or lab.public), hidden=False, search=search)
+    public, jobs = range(seeds or lab.public), jobs or len(usable_cores())
+    grade = grade_submission(lab, submission, student, public, hidden=False, search=search, jobs=jobs)
     click.echo(explain.grade_text(grade, str(folder), EXPLAINED))
     if junit:
         replace_file(junit, results.junit([grade]).encode())

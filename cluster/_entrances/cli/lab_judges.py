@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import multiprocessing
 import os
-import signal
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
-from types import FrameType
-from typing import NoReturn
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab
@@ -20,6 +17,7 @@ from cluster._course.labs.handins.exports import HandIn
 from cluster._course.labs.handins.students import Judge
 from cluster._course.labs.handins.tree import written
 from cluster._course.labs.process.client import one_line
+from cluster._course.labs.process.parallel import become_worker, usable_cores
 from cluster._course.labs.submission import Submission, grade_submission
 from cluster._course.maelstrom.challenges import Challenge
 from cluster._course.maelstrom.grading import grade_challenge, lab_of
@@ -29,8 +27,7 @@ from cluster._world.proc.supervisor.os_process import die_with
 @contextmanager
 def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int | None, count: int) -> Iterator[Judge]:
     """Yields a judge for `count` hand-ins, which grades `jobs` of them at a time, or by default one for each core."""
-    cores = _cores()
-    jobs = min(jobs or len(cores), count)
+    jobs = min(jobs or len(usable_cores()), count)
 
     def work_for(submission: Submission, student: str) -> Callable[[], Grade]:
         seeds = hidden_seeds(lab, key, student)
@@ -42,8 +39,8 @@ def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int 
     context = multiprocessing.get_context("fork")
     places = context.SimpleQueue()
     for number in range(jobs):
-        places.put(cores[number::jobs] or [cores[number % len(cores)]])
-    pool = ProcessPoolExecutor(jobs, context, _prepare_worker, (os.getpid(), places.get))
+        places.put(number)
+    pool = ProcessPoolExecutor(jobs, context, _prepare_worker, (os.getpid(), places.get, jobs))
     try:
         yield lambda _, submission, student: pool.submit(_in_worker, work_for(submission, student)).result
     except BaseException:
@@ -54,23 +51,9 @@ def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int 
         pool.shutdown(cancel_futures=True)
 
 
-def _cores() -> list[int]:
-    if hasattr(os, "sched_getaffinity"):
-        return sorted(os.sched_getaffinity(0))
-    return list(range(os.cpu_count() or 1))
-
-
-def _prepare_worker(command: int, own_cores: Callable[[], list[int]]) -> None:
+def _prepare_worker(command: int, own_number: Callable[[], int], jobs: int) -> None:
     die_with(command)
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the command too, which ends its workers
-    signal.signal(signal.SIGTERM, _leave)
-    # A grader and its solution take turns, and waking each other on one core costs much less than on two.
-    if hasattr(os, "sched_setaffinity"):
-        os.sched_setaffinity(0, own_cores())
-
-
-def _leave(number: int, frame: FrameType | None) -> NoReturn:
-    raise SystemExit
+    become_worker(own_number(), jobs)
 
 
 def _in_worker(work: Callable[[], Grade]) -> Grade:

@@ -79,6 +79,10 @@ class SolutionProcess:
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    def sibling(self) -> SolutionProcess:
+        """Returns another process with the same limit and wrapper."""
+        return SolutionProcess(self._seconds, self._wrap)
+
     def close(self) -> int:
         """The exit status."""
         process, self._process = self._process, None

@@ -88,6 +88,12 @@ def _imports_directly(frame: FrameType | None) -> bool:
     return importing and frame is not None
 
 
+def _is_importing(frame: FrameType | None) -> bool:
+    while frame is not None and not frame.f_code.co_filename.startswith("<frozen importlib"):
+        frame = frame.f_back
+    return frame is not None
+
+
 def _is_foreign_code(path: str, frame: FrameType) -> bool:
     """Returns whether a file that this frame opens is a reference, or a module that is not of Python's library."""
     real = os.path.realpath(path)
@@ -107,6 +113,7 @@ class Guards(io.TextIOBase):
         self._exhausted = exhausted or stop
         self._seconds = seconds
         self._ticks = 0
+        self._unreported_ticks = 0
         self.ticks_in_call = 0
         self.printed: list[str] = []
         self.printed_in_run = 0
@@ -145,6 +152,16 @@ class Guards(io.TextIOBase):
             self._stop(f"{_place(sys._getframe())}: prints more than {PRINTED_CHARACTERS >> 20} MiB in one run")
         self.printed.append(text)
         return len(text)
+
+    def take_ticks(self) -> int:
+        """Returns the ticks of CPU since the last call. Imports are left out, or more processes would cost more."""
+        ticks, self._unreported_ticks = self._unreported_ticks, 0
+        return ticks
+
+    def charge(self, ticks: int) -> bool:
+        """Counts the ticks of another process against this one's limit, and returns whether time is left."""
+        self._ticks += ticks
+        return self._ticks * TICK_SECONDS <= self._seconds
 
     def find_spec(self, name: str, path: object, target: object = None) -> None:
         """Sees every import first, also that of a compiled module, for which no file is opened. It finds nothing."""
@@ -216,6 +233,8 @@ class Guards(io.TextIOBase):
 
     def _tick(self, number: int, frame: FrameType | None) -> None:
         self._ticks += 1
+        if not _is_importing(frame):
+            self._unreported_ticks += 1
         self._extend_cpu_limit()
         if not (place := _place(frame, unless_in=("importlib._bootstrap",))):
             return

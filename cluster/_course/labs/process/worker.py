@@ -68,6 +68,12 @@ class Worker:
         self._guards.printed.clear()
         return answer
 
+    def take_ticks(self) -> int:
+        return self._guards.take_ticks()
+
+    def charge(self, ticks: int) -> bool:
+        return self._guards.charge(ticks)
+
     def changed_globals(self) -> list[str]:
         return sorted({note for _, modules in self._hosts.values() for note in modules.changed_globals()})
 

@@ -13,6 +13,7 @@ from dataclasses import replace
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import OTHER_RULES, Lab
 from cluster._course.labs.process.client import OutOfCpuError, SolutionError, one_line
+from cluster._course.labs.rubrics import can_be_unsafe
 from cluster._course.labs.search import sweep
 from cluster._course.labs.search.once import OnceWorld
 from cluster._course.labs.search.plans import PLANS
@@ -52,7 +53,7 @@ Order = tuple[Step, ...]
 def search(solution: Solution, factor: float, only: Collection[str] | None = None) -> Outcome:
     """Searches `factor` times as far as the lab does by default. Raises SolutionError if the CPU limit is reached.
 
-    With `only`, it goes on past the orders that break other rules."""
+    With `only`, it goes on past the orders that break other rules without being unsafe."""
     if solution.lab.search in PLANS:
         return sweep.search(solution, factor, only)
     for exact in (False, True):
@@ -137,7 +138,7 @@ class _Explorer:
         return None
 
     def _is_wanted(self, rule: str) -> bool:
-        return self._only is None or rule in self._only
+        return self._only is None or rule in self._only or can_be_unsafe(rule, self._solution.rubric_version)
 
 
 def check_of(lab: Lab, rule: str) -> str:
@@ -195,7 +196,7 @@ def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[s
                 changed = [one_line(view) for view, earlier in zip(views, before, strict=True) if view != earlier]
                 steps[-1] += "".join(f"\n     {view}" for view in changed)
     except BrokenRule as broken:
-        sim.require(False, broken.rule, broken.sentence, broken.saw)
+        sim.require(False, broken.rule, broken.sentence, broken.saw, unsafe=True)
     except OutOfCpuError as error:
         sim.error, sim.out_of_cpu = str(error), True
     except SolutionError as error:

@@ -12,13 +12,12 @@ from itertools import product
 from cluster._course.labs.search.fresh_rows import counted_row
 from cluster._course.labs.search.holding import Row
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.lease import HOST, RETRY, RIVALS, Candidate
+from cluster._course.labs.trials.lease import HOST, MOMENT, RETRY, RIVALS, Candidate
 from cluster._course.labs.trials.lost_nodes import PERIOD, WORKERS, NodeCluster
 
 _RIVAL = RIVALS[0]
 _MEANWHILE = ((), ("rival",), ("deletion",), ("restart",), ("rival", "restart"))
 _PAUSES = ("short", "past the deadline", "past the duration")
-_MOMENT = 0.125
 _TOLERATIONS = (0, 10, 20)
 _CHANGING = WORKERS[-1]
 _SILENT = (WORKERS[:2], WORKERS[::2], WORKERS)
@@ -31,7 +30,7 @@ class _HeldCandidate(Candidate):
     def __init__(self, sim: Simulation, k: int, pause: str, meanwhile: tuple[str, ...]) -> None:
         super().__init__(sim)
         self.left, self._meanwhile = k, meanwhile
-        seconds = (_MOMENT, (self.deadline + self.duration) / 2, self.duration + 5)
+        seconds = (MOMENT, (self.deadline + self.duration) / 2, self.duration + 5)
         self._seconds = seconds[_PAUSES.index(pause)]
 
     def _send(self, message: str) -> bool:
@@ -66,13 +65,6 @@ class _HeldCandidate(Candidate):
         written = self.write(HOST, RETRY)
         if waits and self._send("the answer to that write"):
             self.answer(written, sent)
-
-    def outwait(self) -> None:
-        """Asks the candidate now, and just before and after the Lease that it has seen runs out."""
-        self.look()
-        for margin in (-_MOMENT, _MOMENT):
-            self.sim.run(max(0, self.changed + self.duration + margin - self.sim.now))
-            self.look()
 
 
 def _hold(held_by_rival: bool, pause: str, meanwhile: tuple[str, ...], sim: Simulation, k: int) -> bool:

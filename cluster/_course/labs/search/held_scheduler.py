@@ -38,7 +38,7 @@ _OTHERS = (
 )
 
 
-class _HeldPlacement(Placement):
+class HeldPlacement(Placement):
     """There are two nodes, and a pod with this CPU and these ports that the solution can only put on the first."""
 
     def __init__(self, sim: Simulation, cpu: int = 300, ports: tuple[int, ...] = (_PORT,)) -> None:
@@ -110,7 +110,7 @@ class _HeldPlacement(Placement):
                 self.remove(name_of(pod))
 
 
-class _QueuedPlacement(_HeldPlacement):
+class _QueuedPlacement(HeldPlacement):
     """Probes with pods that keep waiting. The events of new pods would make a scheduler drop an outdated answer."""
 
     def __init__(self, sim: Simulation) -> None:
@@ -136,7 +136,7 @@ class _Obstacle:
     wants_all_cpu: bool
 
 
-class _BlockedPlacement(_HeldPlacement):
+class _BlockedPlacement(HeldPlacement):
     """Only one pod waits, since the failed bind of a second would make a scheduler drop an outdated answer."""
 
     def __init__(self, sim: Simulation, obstacle: _Obstacle) -> None:
@@ -197,7 +197,7 @@ def _play_release(sim: Simulation, case: tuple[_Obstacle, tuple[tuple[str, ...],
 
 
 def _play(
-    kind: type[_HeldPlacement], life: tuple[str, ...], other: str, restarts: bool, sim: Simulation, k: int
+    kind: type[HeldPlacement], life: tuple[str, ...], other: str, restarts: bool, sim: Simulation, k: int
 ) -> bool:
     if k > len(life):
         return False
@@ -225,7 +225,7 @@ def _rows() -> Iterator[Row]:
     topic = "each message of a pod's life is held back while another client acts, also across a restart"
     for word, life in _LIVES.items():
         for way, (other, restarts) in enumerate(product(_OTHERS, (True, False))):
-            yield counted_row(word, way, topic, partial(_play, _HeldPlacement, life, other, restarts))
+            yield counted_row(word, way, topic, partial(_play, HeldPlacement, life, other, restarts))
 
 
 def _queue_rows() -> Iterator[Row]:

@@ -11,9 +11,11 @@ from typing import Any, Self
 from cluster._course.labs.process.values import decode, encode
 from cluster._course.labs.search.world import BrokenRule, Hosts, Scope, Step, World
 from cluster._course.labs.shells.once import Client, ClientShell, ServerShell, receipt
+from cluster._course.labs.trials.words import counted
 
 CLIENTS = ("client-0", "client-1")
 OPERATIONS, TIMEOUTS, ROUND_TRIP = 3, 1, 0.01
+PAYMENT = "pay 1"
 SCOPE = Scope("two clients with three operations and one timeout each", 1, None)
 
 
@@ -38,8 +40,8 @@ class _Packet:
 
 
 class OnceWorld(World):
-    """Every message that was ever sent can arrive at any time, any number of times. All operations of a client have
-    the same text, so a server must tell them apart in another way."""
+    """Every message that was ever sent can arrive at any time, any number of times. All operations of both clients
+    have the same text, so a server must tell them apart in another way."""
 
     bound = 30_000
 
@@ -50,6 +52,7 @@ class OnceWorld(World):
         self.callers = [_Caller(hosts.call(0, name, ClientShell, "boot")[0]) for name in CLIENTS]
         self._sent: tuple[_Packet, ...] = ()
         self._executed: tuple[str, ...] = ()
+        """The client of each operation that the server has executed."""
 
     def scopes(self) -> Sequence[Scope]:
         return (SCOPE,)
@@ -82,11 +85,10 @@ class OnceWorld(World):
             return True
         caller = self.callers[number]
         if kind == "ask":
-            operation = f"{CLIENTS[number]} pays"
             # Time passes between two operations, so a client may use it to number them.
             clock = caller.clock + ROUND_TRIP
-            caller = replace(caller, clock=clock, asked=caller.asked + 1, operation=operation, results=())
-            self._call(number, caller, "ask", operation)
+            caller = replace(caller, clock=clock, asked=caller.asked + 1, operation=PAYMENT, results=())
+            self._call(number, caller, "ask", PAYMENT)
         else:
             clock = max(caller.clock, caller.deadline + 1e-9)
             self._call(number, replace(caller, clock=clock, timeouts=caller.timeouts + 1), "tick")
@@ -107,16 +109,17 @@ class OnceWorld(World):
         self._send(number, True, answer.message)
         if answer.result is not None and not (caller.operation and answer.result in caller.results):
             results = list(caller.results) if caller.operation else []
-            text = f"{name} returned {answer.result!r} for {caller.operation or 'no operation'!r}, which has {results}"
+            text = f"{name} returned {answer.result!r} for {caller.operation or 'no operation'!r}"
+            text += f", for which the server has produced {counted('result', map(repr, results))}"
             raise BrokenRule("right-answer", text, f"{name} got another operation's result")
 
     def _serve(self, packet: _Packet) -> None:
         name, now = CLIENTS[packet.client], max(caller.clock for caller in self.callers)
         self._server, answer = self._remembered(self._server, "server", "step", name, decode(packet.content), now)
         for operation in answer.executed:
-            self._executed += (operation,)
+            self._executed += (name,)
             caller = self.callers[packet.client]
-            if operation != f"{name} pays" or self._executed.count(operation) > caller.asked:
+            if operation != PAYMENT or self._executed.count(name) > caller.asked:
                 text = f"server executed {operation!r} more often than {name} asked for it"
                 raise BrokenRule("executed-once", text, f"{name} pays twice")
             self.callers[packet.client] = replace(caller, results=(*caller.results, receipt(len(self._executed))))

@@ -18,9 +18,11 @@ from cluster._course.labs.search import (
     leftovers,
     member_rows,
     mixtures,
+    namesakes,
     restores,
     splits,
     texts,
+    twins,
     upheavals,
 )
 from cluster._course.labs.search.held_raft import (
@@ -36,7 +38,7 @@ from cluster._course.labs.search.holding import NEW_LEADER, Case, Row
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials import bounds, crowds
 from cluster._course.labs.trials.bounds import Dialect
-from cluster._course.labs.trials.member_cases import long_log_of_changes
+from cluster._course.labs.trials.member_cases import long_log_of_changes, returning_member
 from cluster._course.labs.trials.raft_member import member_names
 from cluster._course.labs.trials.snapshot_cases import long_log
 from cluster._course.labs.trials.snapshot_runs import CompactingStore
@@ -126,15 +128,22 @@ def _crowds(module: str) -> Iterator[Row]:
 
 _LONG_LOG = f"a log has {bounds.COUNTS[-1]:,} or more entries"
 PLANS: Mapping[str, Sequence[Row]] = {
-    "cache": [*_crowds("cache"), *held_cache.ROWS],
+    "cache": [*_crowds("cache"), *held_cache.ROWS, *namesakes.rows("cache")],
     "daemonset": [
         _single("names", 0, "sets and nodes have long and similar names", crowds.alike_names),
         *_crowds("daemonset"),
         *held_daemonset.ROWS,
+        *namesakes.rows("daemonset"),
     ],
-    "scheduler": [*fields_scheduler.ROWS, *held_scheduler.QUEUE_ROWS, *_crowds("scheduler"), *held_scheduler.ROWS],
-    "failover": [*_crowds("lifecycle"), *held_failover.ROWS],
-    "proxy": [*_crowds("proxy"), *fields_proxy.ROWS, *held_proxy.ROWS],
+    "scheduler": [
+        *fields_scheduler.ROWS,
+        *held_scheduler.QUEUE_ROWS,
+        *_crowds("scheduler"),
+        *held_scheduler.ROWS,
+        *namesakes.rows("scheduler"),
+    ],
+    "failover": [*_crowds("lifecycle"), *held_failover.ROWS, *namesakes.rows("failover")],
+    "proxy": [*_crowds("proxy"), *fields_proxy.ROWS, *held_proxy.ROWS, *namesakes.rows("proxy")],
     "kv": [
         upheavals.UNHEARD_ROW,
         *_bounds(Dialect("kv", ("x",))),
@@ -144,6 +153,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *mixtures.rows(mixtures.StoreMixture, 240),
         latecomers.store_row(mixtures.StoreMixture),
         *splits.ROWS,
+        *twins.store_rows(snapshots=False),
     ],
     "snapshots": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log),
@@ -161,6 +171,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *restores.ROWS,
         *mixtures.rows(mixtures.SnapshotMixture, 120),
         latecomers.store_row(mixtures.SnapshotMixture),
+        *twins.store_rows(snapshots=True),
         *SNAPSHOT_RESTARTS[1:],
     ],
     "members": [
@@ -170,6 +181,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *CHANGE_ROWS,
         *member_rows.ROWS,
         *_held("each kind of change", HeldChanges, HeldChanges.KINDS),
+        _single("alike", 0, "the name of a removed member returns", returning_member),
         *CHANGE_RESTARTS[1:],
     ],
     "shards": [
@@ -182,6 +194,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *mixtures.shape_rows(),
         *mixtures.rows(mixtures.ShardMixture, 160),
         *latecomers.SHARD_ROWS,
+        *twins.shard_rows(),
         *_shard_bounds(("0k0", "1k1"), 1),
     ],
 }

@@ -8,12 +8,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 from math import ceil
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.process.client import OutOfCpuError, SolutionError, one_line
+from cluster._course.labs.process.parallel import in_order
 from cluster._course.labs.search.holding import MOST_MESSAGES, Row
 from cluster._course.labs.search.plans import PLANS
 from cluster._course.labs.search.world import NO_EXCEPTION, TRIAL, Outcome, Step, text_of
@@ -24,23 +27,34 @@ from cluster._course.labs.trace import Trace
 def search(solution: Solution, factor: float, only: Collection[str] | None = None) -> Outcome:
     """Plays `factor` times as many rows as the plan has. Raises OutOfCpuError if the CPU limit is reached.
 
-    With `only`, a row goes on with new hosts after a case that breaks another rule."""
+    With `only`, a row goes on with new hosts after a case that breaks another rule without being unsafe."""
     rows = PLANS[solution.lab.search]
     cases: Counter[str] = Counter()
-    for round_, row in islice(_rounds(rows, ceil(factor)), int(factor * len(rows))):
-        first = 1
-        while first <= MOST_MESSAGES:
-            sim = Simulation(solution, TRIAL, round_, None, ANY_LOSS)
-            played = _play(sim, row, range(first, MOST_MESSAGES + 1))
-            cases[row.topic] += len(played)
-            if sim.out_of_cpu:
-                raise OutOfCpuError(sim.error)
-            if not sim.failures:
-                break
-            if only is None or sim.failures.keys() & only:
-                return _confirmed(solution, row, round_, played, cases)
-            first += max(1, len(played))
+    planned = list(islice(_rounds(rows, ceil(factor)), int(factor * len(rows))))
+    with closing(in_order(solution, partial(_search_row, only), planned)) as results:
+        for (round_, row), (count, failing) in zip(planned, results, strict=True):
+            cases[row.topic] += count
+            if failing:
+                return _confirmed(solution, row, round_, failing, cases)
     return Outcome([], cases=cases)
+
+
+def _search_row(only: Collection[str] | None, solution: Solution, turn: tuple[int, Row]) -> tuple[int, list[int]]:
+    """Returns how many cases were played, and the numbers of those that led to a failure, if there is one."""
+    round_, row = turn
+    first, count = 1, 0
+    while first <= MOST_MESSAGES:
+        sim = Simulation(solution, TRIAL, round_, None, ANY_LOSS)
+        played = _play(sim, row, range(first, MOST_MESSAGES + 1))
+        count += len(played)
+        if sim.out_of_cpu:
+            raise OutOfCpuError(sim.error)
+        if not sim.failures:
+            break
+        if only is None or any(failure.unsafe or rule in only for rule, failure in sim.failures.items()):
+            return count, played
+        first += max(1, len(played))
+    return count, []
 
 
 def _rounds(rows: Sequence[Row], rounds: int) -> Iterator[tuple[int, Row]]:

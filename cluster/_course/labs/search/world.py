@@ -23,7 +23,7 @@ EVENT_SECONDS = 0.005
 
 
 class BrokenRule(Exception):
-    """A step has broken a rule. The fields are those of `Failure`."""
+    """A step has broken a rule, and unsafely, since a world judges no progress. The fields are those of `Failure`."""
 
     def __init__(self, rule: str, sentence: str, saw: str = "") -> None:
         super().__init__(sentence)

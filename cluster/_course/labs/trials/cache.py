@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 
 from cluster._course.labs.shells import Object
 from cluster._course.labs.shells.cache import Cache, CacheShell, version_of
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.objects import Objects
+from cluster._course.labs.trials.words import listed
 from cluster._kubernetes.api.meta import name_of, uid_of
 
 SOURCE = "Kubernetes API concepts, efficient detection of changes"
@@ -24,6 +26,10 @@ _EPISODES, _STEPS = 8, 14
 def _is_watched(obj: Object) -> bool:
     """Pods of other namespaces share the revisions of `Watcher.pods`, where their names are "namespace/name"."""
     return "/" not in name_of(obj)
+
+
+def _changes_text(changes: Iterable[tuple[str, ...]]) -> str:
+    return listed((f"a change from {old or 'no pod'} to {new or 'no pod'}" for old, new in changes), "no change")
 
 
 class Watcher:
@@ -61,7 +67,7 @@ class Watcher:
     def judge(self, cache: Cache) -> list[tuple[str, str]]:
         sim, before = self.sim, self._held
         held = self._held = {version.partition("@")[0]: version for version in cache.objects}
-        text = f"{HOST} lists a name twice: {sorted(cache.objects)}"
+        text = f"{HOST} lists a name twice: {listed(sorted(cache.objects))}"
         sim.insist(len(held) == len(cache.objects), "caches-follow", text, "a controller miscounts its pods")
         keys = {f"{self.namespace}/{name}": name for name in self._responses}
         for key in sorted(held.keys() - keys):
@@ -76,7 +82,7 @@ class Watcher:
                 sim.insist(False, "caches-follow", f"{HOST} has {found}, but {truth}", saw)
         sim.judged |= {"caches-follow", "never-back-in-time"}
         changes = sorted((before.get(k, ""), held.get(k, "")) for k in keys if before.get(k) != held.get(k))
-        text = f"{HOST} reported {cache.changes} for the changes {changes}"
+        text = f"{HOST} reported {_changes_text(cache.changes)}, and should have reported {_changes_text(changes)}"
         sim.require(
             self._joined(cache.changes, changes) == changes, "changes-reported", text, "a controller miscounts its pods"
         )

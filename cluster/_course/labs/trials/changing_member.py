@@ -75,7 +75,7 @@ class ChangingMember(SnapshotMember):
 
     def _require_quorum(self, group: Sequence[str], rule: str, sentence: str) -> None:
         text = f"{sentence}; its log names {describe(self.configuration)}"
-        self.sim.require(self._is_quorum(group), "latest-quorum", text)
+        self.sim.require(self._is_quorum(group), "latest-quorum", text, unsafe=True)
 
     def _start(self, module: str, config: Config) -> Node:
         node = super()._start(module, config)
@@ -90,7 +90,9 @@ class ChangingMember(SnapshotMember):
         true = self.configuration_of(entries)
         text = f"{self.name} {verb} a snapshot with {describe(snapshot.configuration)}"
         text += f", but its last entry, {snapshot.index}, had {describe(true)}"
-        self.sim.insist(electorates(snapshot.configuration) == electorates(true), "members-in-snapshot", text)
+        self.sim.insist(
+            electorates(snapshot.configuration) == electorates(true), "members-in-snapshot", text, unsafe=True
+        )
         return entries
 
     def _note_entries(self, ready: Ready, node: Node) -> None:

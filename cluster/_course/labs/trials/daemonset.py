@@ -10,6 +10,7 @@ from cluster._course.labs.shells.controller import ControllerShell, Delete
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.objects import Objects, field
 from cluster._course.labs.trials.variety import node_conditions, node_labels, some
+from cluster._course.labs.trials.words import labels_text, listed
 from cluster._kubernetes.api.meta import labels_of, name_of, owner_reference, owners_of, uid_of
 from cluster.controllers.plan import Create, Update
 
@@ -110,8 +111,10 @@ class DaemonCluster:
 
     def _plan(self) -> list[Create | Update | Delete]:
         self.sim.run(1)
-        view = {objects.kind: list(objects.at(at).values()) for objects, at in self.cached.items()}
-        return self.shell.reconcile(f"{self._namespace}/{self._name}", self.sim.now, view)
+        return self.shell.reconcile(f"{self._namespace}/{self._name}", self.sim.now, self._view())
+
+    def _view(self) -> dict[str, list[Object]]:
+        return {objects.kind: list(objects.at(at).values()) for objects, at in self.cached.items()}
 
     def _execute(self, action: Create | Update | Delete) -> bool:
         if isinstance(action, Create):
@@ -136,7 +139,7 @@ class DaemonCluster:
         fewest, most = len(set.intersection(*since)), len(set.union(*since))
         desired, current = (status.get(key, 0) for key in _COUNTS)
         right = desired == len(eligible) and current in range(fewest, most + 1)
-        text = f"{HOST} leaves the status {status} for {len(eligible)} eligible nodes in its cache,"
+        text = f"{HOST} leaves the status at {_status_text(status)} for {len(eligible)} eligible nodes in its cache,"
         text += f" {fewest if fewest == most else f'{fewest} to {most}'} of them with a running pod"
         self.sim.require(right, "status-true", text, "kubectl shows wrong numbers")
         self.sets.put(self._name, status=status)
@@ -182,16 +185,39 @@ class DaemonCluster:
         quiet = any(not self.reconcile(faults=False) for _ in range(self._looks_to_settle))
         eligible = self.eligible(self.nodes.revision)
         for node in self._workers:
-            phases, wanted = [pod["status"]["phase"] for pod in self.own(node)], ["Running"] * (node in eligible)
-            text = f"{HOST} leaves {node} with the pods {phases}, not {wanted}; "
-            text += f"its labels are {labels_of(self.nodes.now[node])}" if node in self.nodes.now else "it is gone"
-            sim.insist(phases == wanted, "daemonset-coverage", text, f"{node} has {'no' if wanted else 'an'} agent")
+            self._judge_coverage(node, node in eligible)
         text = f"{HOST} still writes after {self._looks_to_settle} s without a change"
         sim.require(quiet, "quiet-when-done", text, "a busy apiserver")
         status = self.sets.now[self._name]["status"]
         right = all(status.get(key, 0) == len(eligible) for key in _COUNTS)
-        text = f"{HOST} leaves the status {status} for {len(eligible)} nodes"
+        text = (
+            f"{HOST} leaves the status at {_status_text(status)} for {len(eligible)} eligible nodes with a running pod"
+        )
         sim.require(right, "status-true", text, "kubectl shows wrong numbers")
+
+    def _judge_coverage(self, node: str, is_eligible: bool) -> None:
+        phases = [pod["status"]["phase"] for pod in self.own(node)]
+        pods = listed((f"a {phase.lower()} pod" for phase in phases), "no pod")
+        text = f"{HOST} leaves {pods} of the set {self._name} on the node {node}"
+        if is_eligible:
+            text += ", which is eligible and should have exactly one running pod"
+            self.sim.insist(
+                phases == ["Running"],
+                "daemonset-coverage",
+                text,
+                f"the node {node} lacks its agent, or keeps a failed one",
+            )
+            return
+        if node in self.nodes.now:
+            label = {self.spare: labels_of(self.nodes.now[node])[self.spare]}
+            text += f", which should have none because it has {labels_text(label)}"
+        else:
+            text += ", which no longer exists"
+        self.sim.insist(not phases, "daemonset-coverage", text, f"the node {node} has an agent")
+
+
+def _status_text(status: Object) -> str:
+    return listed(f"{key}={status.get(key, 0)!r}" for key in _COUNTS)
 
 
 class _VariedCluster(DaemonCluster):

@@ -54,7 +54,12 @@ def _restarts(sim: Simulation) -> None:
             for peer in c.peers:
                 c.give(AppendReply(peer, c.name, term, len(c.member.log)))
                 c.give(VoteReply(peer, c.name, term, True))
-            c.require(not c.member.leads, "state-restored", f"leads term {term} after a restart, without a campaign")
+            c.require(
+                not c.member.leads,
+                "state-restored",
+                f"leads term {term} after a restart, without a campaign",
+                unsafe=True,
+            )
             c.outlast_promise()
             c.ask_vote(c.b, term, *c.log_end())
     for terms in variants(sim, ([], [1], [1, 1, 2])):

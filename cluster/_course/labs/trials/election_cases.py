@@ -6,7 +6,7 @@ from collections.abc import Callable
 from itertools import cycle, product
 
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.raft_case import SLACK, Case, EndCase, case, seatings, variants
+from cluster._course.labs.trials.raft_case import SLACK, Case, EndCase, case, is_ahead, seatings, variants
 from store.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 
 ROLES = ("follower", "candidate", "leader")
@@ -84,7 +84,7 @@ def await_campaign(c: Case, since: float, event: str, other: str = "", *, grace:
         votes = [(m.term, m.last_index, m.last_term) for m in c.sent if type(m) is Vote and m.dst == peer]
         c.insist(votes, "true-requests", f"campaigned in term {term}, and sent {peer} no Vote")
         text = f"sent a Vote with (term, last_index, last_term) {votes[-1]}, not {(term, *c.log_end())}"
-        c.require(votes[-1] == (term, *c.log_end()), "true-requests", text)
+        c.require(votes[-1] == (term, *c.log_end()), "true-requests", text, unsafe=is_ahead(votes[-1][1:], c.log_end()))
     return wait
 
 
@@ -124,7 +124,9 @@ def _earlier_terms(sim: Simulation) -> None:
     with case(sim, "requests of term 2 arrive in term 3") as c:
         c.append(c.a, 3)
         c.outlast_promise()
-        c.require(not c.ask_vote(c.b, 2), "older-term-refused", f"granted {c.b} a vote of term 2 in term 3")
+        c.require(
+            not c.ask_vote(c.b, 2), "older-term-refused", f"granted {c.b} a vote of term 2 in term 3", unsafe=True
+        )
         c.append(c.b, 2)
         c.require(c.member.node.leader != c.b, "older-term-refused", f"follows {c.b} of term 2 in term 3")
     for role, what in variants(sim, list(product(ROLES, MESSAGES))):
@@ -146,7 +148,7 @@ def _require_refusal(c: Case, request: Vote | Append, what: str, term: int) -> N
     c.insist(reply, "requests-answered", f"did not answer {what} of term {request.term} in term {term}")
     assert reply is not None
     refused = not reply.granted if isinstance(reply, VoteReply) else reply.rejected
-    c.require(refused, "older-term-refused", f"accepted {what} of term {request.term} in term {term}")
+    c.require(refused, "older-term-refused", f"accepted {what} of term {request.term} in term {term}", unsafe=True)
     c.require(reply.term == term, "older-term-refused", f"is in term {term}, and has term {reply.term} in its refusal")
     if isinstance(reply, AppendReply) and not c.member.log:
         c.require(reply.index == 0, "requests-answered", f"has no entries, and index {reply.index} in its refusal")

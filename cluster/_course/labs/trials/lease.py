@@ -22,6 +22,7 @@ RULES = {
 }
 DURATION, RENEW_DEADLINE, RETRY = 15.0, 10.0, 2.0
 HOST, RIVALS = "manager-1", ("manager-0", "manager-10", "manager")
+MOMENT = 0.125
 _ROUNDING = 1e-6
 
 
@@ -129,6 +130,13 @@ class Candidate:
     def look(self) -> bool:
         """Returns whether the candidate would take the Lease now."""
         return self.show(self.leases.now.get("manager"))
+
+    def outwait(self) -> None:
+        """Asks the candidate now, and just before and after the Lease that it has seen runs out."""
+        self.look()
+        for margin in (-MOMENT, MOMENT):
+            self.sim.run(max(0, self.changed + self.duration + margin - self.sim.now))
+            self.look()
 
     def show(self, lease: Object | None) -> bool:
         """Returns whether the candidate would take this Lease, which is the answer to its read."""

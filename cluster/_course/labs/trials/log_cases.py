@@ -8,7 +8,17 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.raft_case import SLACK, Case, EndCase, case, entries_of, seatings, variants
+from cluster._course.labs.trials.raft_case import (
+    SLACK,
+    Case,
+    EndCase,
+    case,
+    entries_of,
+    is_ahead,
+    seatings,
+    thorough,
+    variants,
+)
 from store.raft.messages import Append, AppendReply, Entry, Vote, VoteReply
 
 
@@ -91,6 +101,24 @@ def log_cases(sim: Simulation) -> None:
     _catch_up(sim)
     _commits(sim)
     _second_term(sim)
+    if thorough(sim):
+        _alike_writes(sim)
+
+
+def _alike_writes(sim: Simulation) -> None:
+    with case(sim, "two clients give a leader the same write, first together and then in turn") as c:
+        c.settle()
+        for datas in ([b"x", b"x"], [b"x"], [b"x"]):
+            before = len(c.member.log)
+            c.propose(*datas)
+            sim.run(SLACK)
+            stored = [entry.data for entry in c.member.log[before:]]
+            c.insist(stored == datas, "leader-appends", "did not append one entry for each of several equal writes")
+            _require_spread(c)
+    with case(sim, "a follower stores equal writes, and a new leader replaces them by equal ones of its term") as c:
+        for leader, term, commit in ((c.a, 1, 0), (c.b, 2, 2)):
+            log = [Entry(term, index, b"x") for index in (1, 2)]
+            judge_append(c, Append(leader, c.name, term, 0, 0, tuple(log), commit), log)
 
 
 def _follower(sim: Simulation) -> None:
@@ -102,7 +130,9 @@ def _follower(sim: Simulation) -> None:
         c.append(c.b, 3, [1, 2, 2, 3], after=3)
         c.append(c.b, 3, [1], after=1, commit=3)
         applied = len(c.member.applied)
-        c.require(applied <= 1, "commit-what-matches", f"applied entry {applied}, but only 1 is known to match")
+        c.require(
+            applied <= 1, "commit-what-matches", f"applied entry {applied}, but only 1 is known to match", unsafe=True
+        )
         c.append(c.a, 1, [1, 1, 1, 1], after=3)
     for text in variants(sim, list(SCRIPTS)):
         with case(sim, text) as c:
@@ -152,9 +182,14 @@ def judge_append(c: Case, append: Append, log: Sequence[Entry]) -> AppendReply:
         what += f", when its log had the terms {_terms(before)}"
     if stale or before[:prev] != theirs[:prev]:
         rule = "older-term-refused" if stale else "log-matching"
-        c.insist(reply.rejected, rule, f"accepted {what}")
-        c.insist(member.log == before, rule, f"refused, and yet changed its log for {what}")
-        c.insist(len(member.applied) == applied, "commit-what-matches", f"refused, and yet applied entries for {what}")
+        c.insist(reply.rejected, rule, f"accepted {what}", unsafe=True)
+        c.insist(member.log == before, rule, f"refused, and yet changed its log for {what}", unsafe=True)
+        c.insist(
+            len(member.applied) == applied,
+            "commit-what-matches",
+            f"refused, and yet applied entries for {what}",
+            unsafe=True,
+        )
         if not stale:
             _judge_refusal(c, append, reply, what)
         return reply
@@ -165,11 +200,11 @@ def judge_append(c: Case, append: Append, log: Sequence[Entry]) -> AppendReply:
     c.insist(member.log == wanted, "log-matching", "has stored other entries than the leader sent")
     common = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(wanted, theirs, strict=False))))
     text = f"acknowledged index {reply.index}, though the Append showed that its log matches up to {last}"
-    c.require(last <= reply.index <= common, "ack-what-matches", text)
+    c.require(last <= reply.index <= common, "ack-what-matches", text, unsafe=reply.index > common)
     count = len(member.applied)
     text = f"has applied {count} entries after an Append with commit {append.commit} that matches up to {last}"
-    bounded = min(append.commit, last) <= count <= max(applied, min(append.commit, common))
-    c.insist(bounded, "commit-what-matches", text)
+    least, most = min(append.commit, last), max(applied, min(append.commit, common))
+    c.insist(least <= count <= most, "commit-what-matches", text, unsafe=count > most)
     c.insist(member.applied == wanted[:count], "apply-in-order", "applied other entries than its log begins with")
     return reply
 
@@ -211,7 +246,9 @@ def _votes(sim: Simulation) -> None:
             term = c.campaign()
             ends = {(m.last_index, m.last_term) for m in c.sent if type(m) is Vote}
             text = f"sent Votes with (last_index, last_term) {min(ends)}, but its log ends at {c.log_end()}"
-            c.require(ends == {c.log_end()}, "true-requests", text)
+            c.require(
+                ends == {c.log_end()}, "true-requests", text, unsafe=any(is_ahead(end, c.log_end()) for end in ends)
+            )
     with case(sim, "a candidate with an older log asks just before the member's timer can end") as c:
         c.append(c.a, 1, [1])
         term, since = c.campaign(), sim.now

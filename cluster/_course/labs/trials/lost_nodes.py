@@ -68,10 +68,10 @@ class NodeCluster:
         self._skew.setdefault(node, 0)
         self.nodes.put(node, status={"conditions": [{"type": "Ready", "status": "True"}]})
 
-    def add_tolerant_pod(self, node: str, seconds: float) -> None:
+    def add_tolerant_pod(self, node: str, seconds: float, name: str = "") -> None:
         toleration = {"key": UNREACHABLE, **({"tolerationSeconds": seconds} if seconds < inf else {})}
         spec = {"nodeName": node, "tolerations": [toleration] if seconds else []}
-        self.pods.put(f"pod-{self.pods.revision}", spec=spec)
+        self.pods.put(name or f"pod-{self.pods.revision}", spec=spec)
 
     def leave(self, node: str) -> None:
         for pod in self._all_pods():
@@ -131,7 +131,7 @@ class NodeCluster:
         all_lost = least > 0 or least == lost == 0
         self.sim.require(not all_lost, "no-mass-eviction", f"{text} while all nodes were silent", saw)
         text += f" after {lost + self.grace:g} s of silence; it tolerates {self.grace} + {tolerates:g} s"
-        self.sim.require(lost >= tolerates, "evicted-by-the-rules", text, saw)
+        self.sim.require(lost >= tolerates, "evicted-by-the-rules", text, saw, unsafe=True)
 
     def _judge_nodes(self) -> None:
         for node, obj in self.nodes.now.items():

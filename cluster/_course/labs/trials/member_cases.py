@@ -130,7 +130,7 @@ class MemberCase(SnapshotCase):
                 granted.append(peer)
             wins = has_quorum(configuration, granted)
             text = f"{'does not lead' if wins else 'leads'} with the votes of {names(granted)}"
-            self.insist(member.leads == wins, rule, f"{text}; {known}")
+            self.insist(member.leads == wins, rule, f"{text}; {known}", unsafe=not wins)
             if wins:
                 break
         return granted
@@ -464,6 +464,15 @@ def _restarted_follower_case(sim: Simulation, last: str, pause: float) -> None:
             c.give(Vote(c.c, c.name, term, 1, 1))
             text = f"took the term of the removed {c.c} {c.arrived - since:.2f} s after its leader's {last}"
             c.insist(c.member.node.term == 1, "no-disruption", text)
+
+
+def returning_member(sim: Simulation) -> None:
+    with _case(sim, "a leader twice removes a member, and adds it again under the same name") as c:
+        voters = [c.name, c.a, c.b]
+        c.take_over(log_of(voters))
+        for wanted in 2 * [voters[:2], voters]:
+            c.change_to(wanted)
+            c.require_quorum(wanted)
 
 
 def long_log_of_changes(sim: Simulation, count: int) -> None:

@@ -30,6 +30,8 @@ class Objects:
         self.kind = kind
         self.changes: list[tuple[Object | None, Object | None]] = []
         self._place = {"namespace": namespace} if namespace else {}
+        # Each namespace counts its own revisions, and a solution may rely on uids being unique in the cluster.
+        self._uid_prefix = kind.lower() if namespace in ("", "default") else f"{namespace}-{kind.lower()}"
         self._states: list[dict[str, Object]] = [{}]
 
     @property
@@ -46,7 +48,7 @@ class Objects:
     def put(self, name: str, metadata: Object | None = None, **parts: Any) -> Object:
         """Creates the object, or replaces these parts and these fields of its metadata."""
         old, revision = self.now.get(name), self.revision + 1
-        base: Object = old or {"kind": self.kind, "metadata": {"uid": f"{self.kind.lower()}-{revision}"}}
+        base: Object = old or {"kind": self.kind, "metadata": {"uid": f"{self._uid_prefix}-{revision}"}}
         fixed = {"name": name, **self._place, "uid": base["metadata"]["uid"], "resourceVersion": str(revision)}
         new = {**base, "metadata": {**base["metadata"], **(metadata or {}), **fixed}, **parts}
         self.changes.append((old, new))

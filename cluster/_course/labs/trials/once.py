@@ -10,6 +10,7 @@ from cluster._course.labs.shells import Object
 from cluster._course.labs.shells.long_run import CLIENT, LongRunShell
 from cluster._course.labs.shells.once import PING, Client, ClientShell, ServerShell, result_of
 from cluster._course.labs.simulation import Simulation
+from cluster._course.labs.trials.words import counted
 
 RULES = {
     "all-answered": ("Every operation gets its result in the end", "the lab's text"),
@@ -116,7 +117,8 @@ class Caller:
             sim.send(self.name, "server", "once.request", step.message, partial(self.service.receive, self))
         if step.result is not None:
             results = [result for time, result in self.service.effects[self.operation] if time >= self._since]
-            text = f"{self.name} returned {step.result!r} for {self.operation or 'no operation'!r}, which has {results}"
+            text = f"{self.name} returned {step.result!r} for {self.operation or 'no operation'!r}"
+            text += f", for which the server has produced {counted('result', map(repr, results))}"
             sim.insist(step.result in results, "right-answer", text, f"{self.name} got another operation's result")
             self.waits.append(sim.now - self._since)
             self.work(self._goal)

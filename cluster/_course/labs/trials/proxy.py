@@ -11,6 +11,7 @@ from cluster._course.labs.shells.proxy import ProxyShell
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.objects import Objects
 from cluster._course.labs.trials.variety import in_several_clusters, some
+from cluster._course.labs.trials.words import counted, listed
 from cluster._kubernetes.api.meta import labels_of, name_of
 
 SOURCE = "Kubernetes reference, virtual IPs and service proxies"
@@ -36,6 +37,15 @@ def _address(service: Object, port: Object) -> str:
     return f"{service['spec']['clusterIP']}:{port['port']}/{port['protocol']}"
 
 
+def _rule_text(endpoints: list[str] | None) -> str:
+    return "no rule" if endpoints is None else counted("endpoint", endpoints)
+
+
+def _fields_text(fields: list[str]) -> str:
+    key, service, port_name, *endpoints = fields
+    return f"the key {key}, the Service {service}, the port name {port_name!r} and {_rule_text(endpoints)}"
+
+
 class Proxy:
     """This cluster has two Services, of which cart has affinity, so that a student can predict the figures of a run."""
 
@@ -57,13 +67,13 @@ class Proxy:
         self.services.put(name, spec={"clusterIP": IPS[name], "ports": ports, "sessionAffinity": affinity})
         self._deliver(self.services)
 
-    def set_slice(self, name: str, ready: dict[int, bool]) -> None:
+    def set_slice(self, name: str, ready: dict[int, bool], service: str = "") -> None:
         endpoints = [
             {"addresses": [f"10.1.0.{number}"], "conditions": {"ready": state}, "nodeName": "worker-1"}
             for number, state in ready.items()
         ]
         ports = [{"name": n, "port": TARGETS[n], "protocol": "TCP"} for n in self.sim.rng.sample(list(TARGETS), 2)]
-        self.slices.put(name, {"labels": {LABEL: name[:-2]}}, ports=ports, endpoints=endpoints)
+        self.slices.put(name, {"labels": {LABEL: service or name[:-2]}}, ports=ports, endpoints=endpoints)
         self._deliver(self.slices)
 
     def disturb(self) -> None:
@@ -96,16 +106,19 @@ class Proxy:
                     self._disputed.add(address)
                 self.counts["most-endpoints"] = max(self.counts["most-endpoints"], len(ready))
         for address in self.rules | found:
-            has, right = found.get(address, "no rule"), self.rules.get(address, "no rule")
-            if address in self._disputed and address in found:
-                has = sorted(set(has))
-            text = f"{HOST} has {has} for {address}, where Service and slices say {right}"
-            self.sim.insist(has == right, "proxies-follow", text, f"connections to {address} go wrong")
+            self._judge_rule(address, found.get(address), self.rules.get(address))
         self._last = {address: last for address, last in self._last.items() if address in self.rules}
+
+    def _judge_rule(self, address: str, has: list[str] | None, right: list[str] | None) -> None:
+        if has and address in self._disputed:
+            has = sorted(set(has))
+        misroutes = right is not None and not set(has or ()) <= set(right)
+        text = f"{HOST} has {_rule_text(has)} for {address}, where Service and slices say {_rule_text(right)}"
+        self.sim.insist(has == right, "proxies-follow", text, f"connections to {address} go wrong", unsafe=misroutes)
 
     def _ready(self, service: str, port_name: str) -> dict[str, set[str]]:
         """Returns the ready endpoints of a port, each with the nodes that the slices name for it."""
-        listed = (
+        entries = (
             (f"{endpoint['addresses'][0]}:{port['port']}", endpoint["nodeName"])
             for obj in self.slices.now.values()
             if labels_of(obj)[LABEL] == service
@@ -115,14 +128,15 @@ class Proxy:
             if endpoint["conditions"]["ready"]
         )
         ready: dict[str, set[str]] = {}
-        for place, node in listed:
+        for place, node in entries:
             ready.setdefault(place, set()).add(node)
         return ready
 
     def pick(self, address: str, clients: list[str]) -> list[str]:
         picked = self.shell.pick(address, clients, self.sim.now)
+        choice = counted("ready endpoint", self.rules[address])
         for endpoint in picked:
-            text = f"{HOST} sent a connection for {address} to {endpoint or None}; ready are {self.rules[address]}"
+            text = f"{HOST} sent a connection for {address} to {endpoint or 'no endpoint'}, but it has {choice}"
             ready = endpoint in (self.rules[address] or [""])
             self.sim.insist(ready, "only-ready-endpoints", text, "a failed request")
         return picked
@@ -145,7 +159,8 @@ class Proxy:
         for address in list(shares) * 6:
             shares[address].update(self.pick(address, [next(self._clients)]))
         for address, counts in shares.items():
-            text = f"{HOST} shared 6 connections to {address} as {dict(counts)}"
+            parts = listed(f"{number} went to {endpoint}" for endpoint, number in counts.items())
+            text = f"{HOST} shared 6 connections to {address} unevenly: {parts}"
             self.sim.require(max(counts.values()) - min(counts.values()) <= 1, "even-shares", text, UNEVEN_LOAD)
 
     def returning_clients(self) -> None:
@@ -272,7 +287,7 @@ class VariedProxy(Proxy):
         named = [has[0], has[1].removeprefix("default/"), has[2]] == right[:3]
         # Of the nodes that the slices name for an endpoint, a rule may have any, and each of them once.
         same = named and Counter(has[3:]) <= Counter(places)
-        text = f"{HOST} has the key, Service, port name and endpoints {has} in a rule, where the objects say {right}"
+        text = f"{HOST} has a rule with {_fields_text(has)}; the objects say {_fields_text(right)}"
         self.sim.require(same, "proxies-follow", text, f"the rule for {address} is shown wrongly")
 
     def connect(self, address: str, *clients: str) -> None:

@@ -93,7 +93,12 @@ class BusyCase(Case):
     def _require_written(self, reply: AppendReply) -> None:
         entries = self._logs.get(reply.term, [])[: reply.index]
         text = f"acknowledged entry {reply.index} in term {reply.term}"
-        self.insist(len(entries) == reply.index, "ack-what-matches", f"{text}, which no leader of that term has sent")
+        self.insist(
+            len(entries) == reply.index,
+            "ack-what-matches",
+            f"{text}, which no leader of that term has sent",
+            unsafe=True,
+        )
         written = any(disk[: reply.index] == entries for disk in (self.member.log, *self._disks))
         self.require(written, "ack-durable", f"{text}, but its disk has never had that leader's entry")
 
@@ -124,7 +129,7 @@ class BusyCase(Case):
         self.insist(member.hard.term == member.node.term, "term-never-back", text)
         applied, committed = member.applied, self._log[: self._commit]
         text = f"has applied {len(applied)} entries, which are not the first of the {len(committed)} committed ones"
-        self.insist(applied == committed[: len(applied)], "commit-what-matches", text)
+        self.insist(applied == committed[: len(applied)], "commit-what-matches", text, unsafe=True)
 
     # ── the peers ────────────────────────────────────────────────────────────────────────────────────────────
 

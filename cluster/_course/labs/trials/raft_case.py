@@ -30,6 +30,10 @@ def thorough(sim: Simulation) -> bool:
     return sim.seed % THOROUGH_EVERY == 0
 
 
+def _seeds_of_its_kind(sim: Simulation) -> list[int]:
+    return [seed for seed in sim.solution.seeds if (seed % THOROUGH_EVERY == 0) == thorough(sim)]
+
+
 def variants(sim: Simulation, items: Sequence[T]) -> Sequence[T]:
     """Returns all items in a thorough seed, and one of them in the others."""
     return items if thorough(sim) else [sim.rng.choice(items)]
@@ -45,7 +49,7 @@ def sampled(trial: Callable[[Simulation], None]) -> Callable[[Simulation], None]
         if not thorough(sim) and sim.trial in sim.parameters.get("earlier_trials", ()):
             return
         most = sim.parameters.get("most_seeds", {}).get(sim.trial)
-        if most is None or among_first(sim, most, thorough(sim)):
+        if most is None or among_first(sim, most, thorough(sim), _seeds_of_its_kind(sim)):
             trial(sim)
 
     return play
@@ -55,7 +59,7 @@ def only_once(trial: Callable[[Simulation], None]) -> Callable[[Simulation], Non
     """Returns a trial that plays only the first thorough seed of a check or a grade."""
 
     def play(sim: Simulation) -> None:
-        if thorough(sim) and among_first(sim, 1):
+        if thorough(sim) and among_first(sim, 1, planned=_seeds_of_its_kind(sim)):
             trial(sim)
 
     return play
@@ -71,6 +75,15 @@ def seatings(sim: Simulation) -> Sequence[Sequence[str]]:
 
 def entries_of(terms: Sequence[int]) -> list[Entry]:
     return [Entry(term, index, b"%d.%d" % (term, index)) for index, term in enumerate(terms, 1)]
+
+
+def is_ahead(end: tuple[int, int], other: tuple[int, int]) -> bool:
+    """Returns whether a log that ends at this index and term is more up to date than the other."""
+    return end[::-1] > other[::-1]
+
+
+def accepts(reply: AppendReply | None) -> bool:
+    return reply is not None and not reply.rejected
 
 
 class Case:
@@ -147,12 +160,12 @@ class Case:
     def _replies(self, request: Message, kind: type[T]) -> list[T]:
         return [message for message in self.sent if message.dst == request.src and isinstance(message, kind)]
 
-    def require(self, holds: object, rule: str, sentence: str) -> None:
-        self.sim.require(holds, rule, f"{self.name} {sentence}")
+    def require(self, holds: object, rule: str, sentence: str, *, unsafe: bool = False) -> None:
+        self.sim.require(holds, rule, f"{self.name} {sentence}", unsafe=unsafe)
 
-    def insist(self, holds: object, rule: str, sentence: str) -> None:
+    def insist(self, holds: object, rule: str, sentence: str, *, unsafe: bool = False) -> None:
         """Requires what the rest of the case builds on."""
-        self.require(holds, rule, sentence)
+        self.require(holds, rule, sentence, unsafe=unsafe)
         if not holds:
             raise EndCase
 

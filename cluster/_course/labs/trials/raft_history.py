@@ -109,7 +109,12 @@ class Watch:
         if c.sim.parameters.get("reads"):
             least = append.round if append.term == term else 0
             text = f"is in term {term}, and answered round {append.round} of term {append.term} with {reply.round}"
-            c.require(least <= reply.round <= self._rounds[term], "rounds-repeated", text)
+            c.require(
+                least <= reply.round <= self._rounds[term],
+                "rounds-repeated",
+                text,
+                unsafe=reply.round > self._rounds[term],
+            )
 
     def _vote(self, vote: Vote) -> None:
         c, term = self._c, self._c.member.node.term
@@ -119,7 +124,7 @@ class Watch:
         granted = bool(reply and reply.granted)
         if vote.term < term:
             text = f"did not refuse a Vote of term {vote.term} with its term {term}"
-            c.insist(reply and not granted and reply.term == term, "older-term-refused", text)
+            c.insist(reply and not granted and reply.term == term, "older-term-refused", text, unsafe=granted)
         elif free and theirs >= own:
             text = f"refused {vote.src} its free vote of term {vote.term}"
             c.insist(granted, "vote-granted", f"{text}; their logs end at (term, index) {theirs} and {own}")

@@ -124,7 +124,7 @@ class Member:
         self._observe(self, ready)
 
     def _broken(self, rule: str, sentence: str) -> None:
-        self.sim.require(False, rule, f"{self.name} {sentence}")
+        self.sim.require(False, rule, f"{self.name} {sentence}", unsafe=True)
 
     def _refuse_nonsense(self, ready: Ready) -> None:
         problem = ""

@@ -6,7 +6,7 @@ taken instead. A seed that was taken is always played again, and so is a seed th
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from weakref import WeakKeyDictionary
 
@@ -25,13 +25,15 @@ class _Taken:
 _TAKEN: WeakKeyDictionary[SolutionProcess, _Taken] = WeakKeyDictionary()
 
 
-def among_first(sim: Simulation, most: int, kind: Hashable = None) -> bool:
-    """Returns whether the seed is one of the first `most` of its kind that this trial has for this solution."""
+def among_first(sim: Simulation, most: int, kind: Hashable = None, planned: Sequence[int] = ()) -> bool:
+    """Returns whether the seed is one of the first `most` of its kind that this trial has for this solution.
+
+    The `planned` seeds of that kind come first, also if other processes play them."""
     solution = sim.solution
     taken = _TAKEN.get(solution.process)
     if taken is None or taken.files is not solution.files:
         taken = _TAKEN[solution.process] = _Taken(solution.files)
-    seeds = taken.seeds.setdefault((sim.trial, kind), set())
+    seeds = taken.seeds.setdefault((sim.trial, kind), set(planned[:most]))
     if len(seeds) < most:
         seeds.add(sim.seed)
     return sim.seed in seeds

@@ -30,7 +30,7 @@ def read_cases(sim: Simulation) -> None:
         c.append(c.a, 3)
         refusal = c.ask(Append(c.a, c.name, 1, 0, 0, (), 0, 40), AppendReply)
         text = "repeats the round of an earlier term in its refusal, which confirms a round that it has not seen"
-        c.require(not refusal or refusal.round != 40, "rounds-repeated", text)
+        c.require(not refusal or refusal.round != 40, "rounds-repeated", text, unsafe=True)
 
 
 def begin_read(c: Case, context: int) -> None:
@@ -164,7 +164,12 @@ def _lost_lead(sim: Simulation) -> None:
             c.append(c.a, c.member.node.term)
             for context in (1, 2):
                 text = f"lost the lead, and its answers to the waiting read {context} are {_answers(c, context)}"
-                c.require(_answers(c, context) == [None], "reads-settled", f"{text}, not [None]")
+                c.require(
+                    _answers(c, context) == [None],
+                    "reads-settled",
+                    f"{text}, not [None]",
+                    unsafe=any(_answers(c, context)),
+                )
     with case(sim, "a member leads for a second time, and late answers to its first term arrive") as c:
         c.settle()
         for context in range(10, 18):

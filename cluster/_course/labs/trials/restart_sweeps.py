@@ -13,7 +13,7 @@ from itertools import product
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.member_cases import MemberCase, log_of
-from cluster._course.labs.trials.raft_case import entries_of
+from cluster._course.labs.trials.raft_case import accepts, entries_of
 from cluster._course.labs.trials.snapshot_cases import SnapshotCase
 from cluster._course.labs.trials.snapshot_member import WRITE_STEPS
 from cluster.labs.raft import CONFIGURATION, Configuration, Entry, encode
@@ -155,7 +155,7 @@ def _votes(c: SnapshotCase, log: list[Entry]) -> None:
     last, term = c.log_end()
     if last:
         granted = c.ask_vote(c.b, _TERM + 1, last - 1, c.member.log[-2].term)
-        c.require(not granted, "log-after-snapshot", f"gave {c.b} its vote, though its own log is longer")
+        c.require(not granted, "log-after-snapshot", f"gave {c.b} its vote, though its own log is longer", unsafe=True)
     granted = c.ask_vote(c.b, _TERM + 2, last, term)
     c.require(granted, "log-after-snapshot", f"refused {c.b} its vote, though their logs end alike")
 
@@ -166,7 +166,7 @@ def _appends(c: SnapshotCase, log: list[Entry]) -> None:
     reply = c.offer(c.a, _TERM, log, len(log))
     verb = "refuse" if common < len(log) else "accept"
     text = f"did not {verb} an Append after entry {len(log)}; it has {common} of its leader's entries"
-    c.insist(reply and reply.rejected == (common < len(log)), "log-after-snapshot", text)
+    c.insist(reply and reply.rejected == (common < len(log)), "log-after-snapshot", text, unsafe=accepts(reply))
     c.require_taken(_TERM, log, common, common, "log-after-snapshot")
     _follow_next_leader(c, log)
 

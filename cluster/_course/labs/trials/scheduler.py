@@ -12,6 +12,7 @@ from cluster._course.labs.shells.scheduler import SchedulerShell
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.objects import Objects
 from cluster._course.labs.trials.variety import in_several_clusters, node_conditions, node_labels, some
+from cluster._course.labs.trials.words import labels_text
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import condition, labels_of, name_of
 
@@ -153,7 +154,7 @@ class Placement:
         objections = dict(reversed(list(self._objections(pod, node, OVER))))
         for rule in RULES:
             text = f"{HOST} put {name} on {node}, {objections.get(rule)}"
-            self.sim.require(rule not in objections, rule, text, f"{name} is where it cannot run")
+            self.sim.require(rule not in objections, rule, text, f"{name} is where it cannot run", unsafe=True)
         self._assumed[name] = node
         self.counts["most-assumed"] = max(self.counts["most-assumed"], len(self._assumed))
         return node
@@ -200,7 +201,7 @@ class Placement:
             if all(taint["key"] != toleration["key"] for toleration in pod["spec"]["tolerations"]):
                 yield "taints-respected", f"whose taint it does not tolerate: {taint['key']}"
         if lacking := pod["spec"]["nodeSelector"].items() - labels_of(node).items():
-            yield "placed-as-asked", f"which lacks the labels {dict(sorted(lacking))}"
+            yield "placed-as-asked", f"which lacks {labels_text(dict(sorted(lacking)))}"
         for other in there:
             if taken := _ports(pod) & _ports(there[other]):
                 yield "ports-distinct", f"where {other} has port {min(taken)}"

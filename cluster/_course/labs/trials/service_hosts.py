@@ -206,11 +206,11 @@ class _Prefixed:
     def send(self, src: str, dst: str, kind: str, message: Any, deliver: Callable[[Any], object]) -> None:
         self._sim.send(self._prefix + src, self._prefix + dst, kind, message, deliver)
 
-    def require(self, holds: object, rule: str, sentence: str, saw: str = "") -> bool:
-        return self._sim.require(holds, rule, *map(partial(self._renamed, holds), (sentence, saw)))
+    def require(self, holds: object, rule: str, sentence: str, saw: str = "", *, unsafe: bool = False) -> bool:
+        return self._sim.require(holds, rule, *map(partial(self._renamed, holds), (sentence, saw)), unsafe=unsafe)
 
-    def insist(self, holds: object, rule: str, sentence: str, saw: str = "") -> None:
-        self._sim.insist(holds, rule, *map(partial(self._renamed, holds), (sentence, saw)))
+    def insist(self, holds: object, rule: str, sentence: str, saw: str = "", *, unsafe: bool = False) -> None:
+        self._sim.insist(holds, rule, *map(partial(self._renamed, holds), (sentence, saw)), unsafe=unsafe)
 
     def _renamed(self, holds: object, text: str) -> str:
         return text if holds else text.replace("store-", f"{self._prefix}store-")

@@ -8,7 +8,18 @@ from itertools import pairwise
 from typing import Self, cast
 
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.raft_case import SLACK, Case, case, entries_of, sampled, seatings, thorough, variants
+from cluster._course.labs.trials.raft_case import (
+    SLACK,
+    Case,
+    accepts,
+    case,
+    entries_of,
+    is_ahead,
+    sampled,
+    seatings,
+    thorough,
+    variants,
+)
 from cluster._course.labs.trials.raft_member import ELECTION, HEARTBEAT
 from cluster._course.labs.trials.snapshot_member import KEPT_ENTRIES, WRITE_STEPS, SnapshotMember
 from cluster.labs.raft import Append, AppendReply, Entry, InstallSnapshot, SnapshotReply, Vote, VoteReply
@@ -101,7 +112,12 @@ class SnapshotCase(Case):
         self.campaign()
         vote = next(message for message in self.sent if type(message) is Vote)
         said, end = (vote.last_index, vote.last_term), (len(log), log[-1].term)
-        self.require(said == end, "log-after-snapshot", f"campaigns with the (index, term) {said}, not with {end}")
+        self.require(
+            said == end,
+            "log-after-snapshot",
+            f"campaigns with the (index, term) {said}, not with {end}",
+            unsafe=is_ahead(said, end),
+        )
 
     def compact(self, index: int, data: bytes = b"") -> None:
         applied = len(self.member.applied)
@@ -201,7 +217,9 @@ def _compaction_cases(sim: Simulation) -> None:
                 c.restart()
             reply = c.offer(c.a, 3, log, after=last + 1)
             text = f"did not refuse an Append after entry {last + 1} with the hint {last}"
-            c.require(reply and reply.rejected and reply.hint_index == last, "log-after-snapshot", text)
+            c.require(
+                reply and reply.rejected and reply.hint_index == last, "log-after-snapshot", text, unsafe=accepts(reply)
+            )
             if not c.sticky:
                 end = log[last - 1]
                 c.ask_vote(c.b, 4, last - 1, end.term)
@@ -226,7 +244,12 @@ def _compaction_cases(sim: Simulation) -> None:
             other = entries_of([1] * 6 + [2] * 11 + [4])
             reply = c.offer(c.b, 4, other, after=17)
             holds = reply and reply.rejected and reply.hint_index == 13
-            c.require(holds, "log-after-snapshot", "did not refuse an Append after entry 17 with the hint 13")
+            c.require(
+                holds,
+                "log-after-snapshot",
+                "did not refuse an Append after entry 17 with the hint 13",
+                unsafe=accepts(reply),
+            )
             c.require_taken(5, other, 13, 17, "log-after-snapshot")
 
 
@@ -298,15 +321,25 @@ def _late_cases(sim: Simulation) -> None:
             c.insist(reply and not reply.rejected, "never-back", text)
             assert reply is not None
             text = f"acknowledged entry {reply.index} for an Append that ends at entry {last}; it has committed 13"
-            c.require(min(last, 10) <= reply.index <= max(last, 13), "never-back", text)
+            c.require(
+                min(last, 10) <= reply.index <= max(last, 13),
+                "never-back",
+                text,
+                unsafe=reply.index > len(c.member.log),
+            )
             text = f"has other entries than its leader after a late Append after entry {after}"
-            c.insist(c.member.log == log[: len(c.member.log)], "never-back", text)
+            c.insist(c.member.log == log[: len(c.member.log)], "never-back", text, unsafe=True)
         c.require_taken(2, log, 16, 20, "never-back")
     with _case(sim, "a snapshot of term 2 arrives in term 3") as c:
         c.offer(c.a, 3, log[:2])
         answer = c.install(c.b, 2, log[:10])
         taken = c.member.applied or c.member.node.leader != c.a
-        c.require(not taken, "snapshot-installed", f"took a snapshot from {c.b} of term 2 in term 3")
+        c.require(
+            not taken,
+            "snapshot-installed",
+            f"took a snapshot from {c.b} of term 2 in term 3",
+            unsafe=bool(c.member.applied),
+        )
         text = "did not answer a snapshot of term 2 with a SnapshotReply of term 3 that is not done"
         c.require(answer and answer.term == 3 and not answer.done, "snapshot-installed", text)
         if answer:

@@ -155,7 +155,7 @@ class SnapshotMember(Member):
         """Returns the Ready with the entries that its snapshot adds to the log and to what is applied."""
         covered = self._entries_in(snapshot, "stores")
         text = f"{self.name} replaces its snapshot at entry {self._newest} by one at entry {snapshot.index}"
-        self.sim.insist(snapshot.index >= self._newest, "never-back", text)
+        self.sim.insist(snapshot.index >= self._newest, "never-back", text, unsafe=True)
         self._newest = snapshot.index
         self._owed = max(self._owed, snapshot.index)
         end = ready.entries[0].index - 1 if ready.entries else snapshot.index
@@ -205,7 +205,7 @@ class SnapshotMember(Member):
         lost = [] if replaced else self.written[self._newest : discard]
         if lost:
             text = f"{self.name} discards its entry {lost[-1].index}, but its snapshot ends at entry {self._newest}"
-            self.sim.insist(False, "entries-kept", f"{text} and does not contradict it")
+            self.sim.insist(False, "entries-kept", f"{text} and does not contradict it", unsafe=True)
 
     def _store(self, ready: Ready) -> None:
         super()._store(ready)
@@ -220,7 +220,7 @@ class SnapshotMember(Member):
             text = f"keeps entry {len(found)} on its disk, though its snapshot contradicts the log of that entry"
         self.sim.insist(not text, "no-stale-entries", f"{self.name} {text}")
         text = f"{self.name} has stored entries up to {len(self.log)}, but not all of them are on its disk"
-        self.sim.insist(found == self.log, "entries-kept", text)
+        self.sim.insist(found == self.log, "entries-kept", text, unsafe=True)
 
     def _check_size(self) -> None:
         owed, self._owed = self._owed, 0

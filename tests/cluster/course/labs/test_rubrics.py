@@ -3,13 +3,14 @@
 import csv
 import json
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.explain import grade_text
-from cluster._course.labs.rubrics import SAFETY_RULES
+from cluster._course.labs.rubrics import SAFETY_RULES, UNSAFE_WAYS
 from cluster._course.labs.submission import Submission, grade_submission
 from cluster._course.labs.trials.registry import RULES
 from tests.cluster.course.labs.folders import change, solve
@@ -21,6 +22,7 @@ WRONG = {each.check: name for name, each in shipped_lab("6").wrong.items()}
 
 def test_every_rule_of_safety_exists():
     assert SAFETY_RULES <= RULES.keys()
+    assert UNSAFE_WAYS.keys() <= RULES.keys() - SAFETY_RULES
 
 
 @pytest.mark.parametrize(("check", "is_limited"), [("never-back-in-time", True), ("resumes-in-place", False)])
@@ -58,3 +60,33 @@ def test_a_folder_keeps_its_rubric_unless_the_teacher_names_one(lab):
     results = json.loads(Path("results.json").read_text())
     assert results["score"] == 30
     assert "started under the rubric points, and graded under safety" in results["output"]
+
+
+@pytest.mark.parametrize(
+    ("number", "trial", "rule", "old", "new", "is_unsafe"),
+    [
+        ("3", "log-cases", "commit-what-matches", "commit, matched)", "commit, len(self.log))", True),
+        ("3", "log-cases", "commit-what-matches", "commit, matched)", "commit - 1, matched)", False),
+        ("9", "lost-nodes", "evicted-by-the-rules", ">= tolerates(pod)", ">= 0", True),
+        ("9", "lost-nodes", "evicted-by-the-rules", ">= tolerates(pod)", ">= tolerates(pod) + 20", False),
+        # This one is late for one pod before it is early for another.
+        ("9", "lost-nodes-varied", "evicted-by-the-rules", ">= tolerates(pod)", ">= 20", True),
+    ],
+)
+def test_too_early_is_unsafe_and_too_late_is_not(number, trial, rule, old, new, is_unsafe):
+    lab = replace(shipped_lab(number), trials=[trial])
+    files = edited(lab.files("reference", lab.parameters_of("ada")), {old: new}, "test")
+    submission = Submission(Path(), files, lab.name, "ada")
+    grade = grade_submission(lab, submission, "ada", range(1, 5), hidden=True, search=0, rubric="safety")
+    (failure,) = (score.failure for score in grade.scores if score.name == rule)
+    assert (failure.unsafe, rule in grade.unsafe, bool(grade.unsafe)) == (is_unsafe,) * 3
+
+
+def test_a_folder_is_limited_only_by_what_its_handout_names(lab):
+    lab("start 9 mine --student ada --rubric safety")
+    assert "- It evicts a pod too early (evicted-by-the-rules)." in Path("mine/README.md").read_text()
+    solve("mine", "9", "ada")
+    change("mine/lifecycle.py", ">= tolerates(pod)", ">= 0")
+    assert "ada: 30 of 100" in lab("check mine --seeds 1 --search 0", 1)
+    change("mine/student.yaml", "rubric_version: 2", "")
+    assert "ada: 74 of 100" in lab("check mine --seeds 1 --search 0", 1)
