@@ -131,9 +131,7 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))
     seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
     found = Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
-    rubric = _rubric_in(identity)
-    is_first_version = rubric == SAFETY and "rubric_version" not in identity
-    return replace(found, rubric=rubric, rubric_version=1 if is_first_version else VERSION)
+    return replace(found, rubric=_rubric_in(identity), rubric_version=_rubric_version_in(identity))
 
 
 def _notes_on_choice(hand_in: HandIn, chosen: Name, others: Sequence[Name]) -> list[str]:
@@ -149,6 +147,12 @@ def _rubric_in(identity: Mapping[str, Any]) -> str:
     """A folder from before there were rubrics names none, and its checks add up."""
     stated = identity.get("rubric", POINTS) if identity else ""
     return stated if stated in RUBRICS else ""
+
+
+def _rubric_version_in(identity: Mapping[str, Any]) -> int:
+    if identity.get("rubric") == SAFETY and "rubric_version" not in identity:
+        return 1
+    return VERSION
 
 
 def _read_texts(sources: Mapping[str, File]) -> tuple[dict[str, str], dict[str, str]]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import multiprocessing
 import os
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
@@ -53,7 +54,7 @@ def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int 
 
 def _prepare_worker(command: int, own_number: Callable[[], int], jobs: int) -> None:
     die_with(command)
-    become_worker(own_number(), jobs)
+    become_worker(own_number(), jobs, lambda *_: sys.exit())
 
 
 def _in_worker(work: Callable[[], Grade]) -> Grade:

@@ -10,12 +10,12 @@ from __future__ import annotations
 import multiprocessing
 import os
 import signal
-import sys
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
+from types import FrameType
 from typing import Generic, TypeVar
 
 from cluster._course.labs.simulation import Solution
@@ -34,10 +34,10 @@ def usable_cores() -> list[int]:
     return list(range(os.cpu_count() or 1))
 
 
-def become_worker(number: int, jobs: int) -> None:
-    """Makes this process one of `jobs` graders. It keeps to its share of the cores, and SIGTERM raises SystemExit."""
+def become_worker(number: int, jobs: int, leave: Callable[[int, FrameType | None], object]) -> None:
+    """Makes this process one of `jobs` graders, on its share of the cores. `leave` handles SIGTERM by raising."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the command too, which ends its workers
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    signal.signal(signal.SIGTERM, leave)
     # A grader and its solution take turns, and waking each other on one core costs much less than on two.
     if hasattr(os, "sched_setaffinity"):
         cores = usable_cores()
@@ -114,8 +114,8 @@ class _Workers(Generic[T, R]):
         for inherited in (other_end, *self._processes):
             inherited.close()
         # The grader repeats an item that has no result, and gets the exception itself.
-        with suppress(Exception), self._solution.process.sibling() as process:
-            become_worker(number, jobs)
+        with suppress(Exception, KeyboardInterrupt), self._solution.process.sibling() as process:
+            become_worker(number, jobs, signal.default_int_handler)
             signal.pthread_sigmask(signal.SIG_UNBLOCK, _ENDING_SIGNALS)
             solution = replace(self._solution, process=process)
             try:

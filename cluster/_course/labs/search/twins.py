@@ -49,7 +49,7 @@ def _move(stage: Stage) -> None:
 
 
 def _overwrite(stage: Stage) -> None:
-    """Without a write between them, nobody could tell two equal puts or gets from one."""
+    """Without a write between them, two equal puts or gets would look like one."""
     stage.await_answers()
     stage.call(stage.clients[-1], ["append", "x", "2"])
 
