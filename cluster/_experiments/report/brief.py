@@ -13,7 +13,7 @@ from cluster._experiments.checkers.fairness import hitting
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import check_named
 from cluster._experiments.history.run import Run
-from cluster._experiments.report.verdict import painted, tag, unsynced_data
+from cluster._experiments.report.verdict import painted, power_cuts, tag
 
 _MOST_WORDS = 80
 _LINES = "{word}  {title}\n{faults} {checks}\n{measured} {syncs}\n{unreal}\n{first_gap}\n{second_gap}\n{more}\n{report}"
@@ -32,7 +32,7 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "checks": _checks(verdict),
         "title": [title + subject, run.meta.scenario + subject, ""],
         "unreal": _unreal(verdict),
-        "syncs": [unsynced_data(verdict.risk) if verdict.risk else "", ""],
+        "syncs": [power_cuts(verdict.risk) if verdict.risk else "", ""],
         "measured": _measured(run, verdict),
         "faults": _faults(run),
     }

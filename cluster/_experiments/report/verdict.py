@@ -116,18 +116,19 @@ def at_risk(risk: Risk | None) -> str:
         ("{} had been acknowledged when the last fault ended.", risk.writes, "write"),
         ("The clients reached {}.", risk.pods_read, "pod"),
         ("The faults struck {} that served clients.", risk.struck_serving_clients, "pod"),
-        ("The program recovered from {}.", risk.states, "crash state"),
         ("The simulator started {} without a readiness probe.", risk.simulated_starts, "pod"),
     )
     known = [text.format(counted(count, noun)) for text, count, noun in sentences if count is not None]
-    return " ".join([*known, unsynced_data(risk)]).rstrip()
+    return " ".join([*known, power_cuts(risk)]).rstrip()
 
 
-def unsynced_data(risk: Risk) -> str:
+def power_cuts(risk: Risk) -> str:
+    if risk.states:
+        return f"The run tried {counted(risk.states, 'crash state')}."
     if risk.unsynced_bytes is not None:
         return f"Power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}."
     wrote_to_pods = risk.writes is not None and risk.pods_read is not None
-    return "No power cut tested the syncs." if wrote_to_pods and not risk.states else ""
+    return "No power cut tested the syncs." if wrote_to_pods else ""
 
 
 def headline(verdict: Verdict) -> str:
