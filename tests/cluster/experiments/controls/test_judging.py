@@ -93,7 +93,7 @@ def test_a_variant_that_names_no_check_must_turn_one_red(judge):
     assert judge({}, (), (Variant("mine"),))[0].status == 2
 
 
-def test_a_control_that_does_not_decide_is_told_even_beside_a_variant(judge):
+def test_a_control_that_does_not_decide_is_reported_even_beside_a_variant(judge):
     variants = (Variant("mine", ("lost-writes",)),)
     verdict, lines, _ = judge({"variant-mine-0": "-+"}, (replace(SYNCS, decides=False),), variants)
     assert ["does not test syncs" in line for line in lines] == [True, True]
