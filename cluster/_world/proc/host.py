@@ -147,6 +147,6 @@ def build_host(
         power=power,
         cut_from=network.cut_from,
         is_disabled=network.disabled.__contains__,
-        faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), bus.hindrances, network.disabled),
+        faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), bus.hindrances),
     )
     return HostHandle(host, bus, disk, journal, network)

@@ -119,7 +119,7 @@ class Guest:
         )
         self._disk = GuestDisk(Path(settings["data"]), pack.volatile.setdefault(name, {}), disk_faults)
         rng = Random(f"{seed}/{name}/{boot}")
-        faults = ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), self.bus.hindrances, network.disabled)
+        faults = ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), self.bus.hindrances)
         self.host = Host(
             name,
             machine,
