@@ -566,7 +566,7 @@ SHELLS_BY_FOLDER = {
     "store/engines/etcd": "client compaction router watch",
     "store/engines/eventual": "member replication service",
     "store/engines/raftos": "files loader member service",
-    "store/server": "admin_service kv_service maintenance snapshotter switches trace watch_service",
+    "store/server": "admin_service kv_service maintenance snapshotter trace watch_service",
     "store/snapshot": "files",
 }
 SHELLS = [f"{folder}/{name}.py" for folder, names in SHELLS_BY_FOLDER.items() for name in names.split()]

@@ -44,7 +44,7 @@ def test_lying_disks_keep_what_the_fault_says(fault, outcome, seed):
     assert verdict_of(fault, seed, before=LIE).outcome == outcome
 
 
-def test_a_member_that_is_told_to_cut_off_its_commits_makes_the_run_red():
+def test_a_lost_commit_makes_the_run_red():
     lose = LIE + "{wait: 2s}, {pause: store-0, for: 4s}, "
     verdict = verdict_of("kill: [store-1, store-2], disk: synced", 0, before=lose)
     assert verdict.outcome == "violated", verdict.reason

@@ -99,6 +99,10 @@ def _check_converged(run: Run, _: Options) -> Finding:
     if (behind := run.finals.get("behind")) and not is_excused:
         text = "; ".join(f"{name} has not caught up, and stays at revision {at}" for name, at in behind.items())
         return Finding("converged", "violated", text, len(replicas) + len(behind), hosts=tuple(behind))
+    return _compare_replicas(run, replicas)
+
+
+def _compare_replicas(run: Run, replicas: Mapping[str, Mapping[str, object]]) -> Finding:
     if len(replicas) < 2:
         return nothing_to_check("converged", "final states of two or more replicas")
     sentences = [

@@ -57,7 +57,7 @@ def _of_data(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator
 
 
 def _of_durability(scenario: Scenario, check: CheckSpec, demands: Demands) -> Iterator[Control]:
-    """An experiment that any store would pass may be meant that way. It is told so, and stays green."""
+    """An experiment that any store would pass may be meant that way. So its control only adds a sentence."""
     if found := list(_of_data(scenario, check, demands)):
         yield from found
     elif demands.stops_all or any(fault.did("unsynced lost") for fault in demands.run.strikes):

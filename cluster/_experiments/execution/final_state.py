@@ -35,7 +35,8 @@ async def collect(context: RunContext) -> dict[str, Any]:
         start = PREFIX.encode()
         listed = await store.range(start, prefix_end(start), timeout=REQUEST_TIMEOUT)
         found["keys"] = {kv.key.decode().removeprefix(PREFIX): _value(kv.value) for kv in listed.kvs}
-        found["keys"] = dict.fromkeys(context.log.written_once) | found["keys"]
+        if context.spec.engine == "eventual":
+            found["keys"] = dict.fromkeys(context.log.written_once) | found["keys"]
     except StatusError as error:
         found["problem"] = f"the keys could not be read: {error}"
     if context.spec.engine == "eventual":

@@ -2,12 +2,15 @@
 
 from collections import Counter
 from dataclasses import replace
+from functools import cache
 
 import pytest
 
 from cluster._experiments.controls import of_store
+from cluster._experiments.controls.choice import controls_of
+from cluster._experiments.controls.claims import claims
 from cluster._experiments.controls.judging import ControlJudge
-from tests.cluster.experiments.controls.playing import load, outcomes, play
+from tests.cluster.experiments.controls.playing import load, play
 
 
 def experiment(workload, faults, checks, engine="raft"):
@@ -95,9 +98,16 @@ SHIPPED = """minority-with-leader partition-one partition-halves partition-one-w
 
 def not_red(name, seed):
     text, expected = EXPERIMENTS[name]
-    found = outcomes(text, seed)
-    said = ((claim, key, found[claim].get(key)) for key, claims in expected.items() for claim in claims)
-    return [(claim, key) for claim, key, outcome in said if outcome != "violated"]
+    scenario = load(text)
+    run, verdict = play(scenario, seed)
+    assert verdict.outcome == "holds", verdict.reason
+    missing = {(claim, key) for key, names in expected.items() for claim in names}
+    played = cache(lambda control: play(control.apply(scenario), seed))
+    for claim in claims(scenario, run, verdict):
+        for control in controls_of(claim, scenario, run):
+            if (claim.name, control.key) in missing and claim.finding_in(*played(control)).outcome == "violated":
+                missing.remove((claim.name, control.key))
+    return sorted(missing)
 
 
 def judged(given, seed=0):
@@ -109,8 +119,8 @@ def judged(given, seed=0):
 
 
 def test_every_check_with_a_control_has_an_experiment():
-    claims = (claim for _, expected in EXPERIMENTS.values() for each in expected.values() for claim in each)
-    assert {claim.split()[0] for claim in claims} == set(of_store.CONTROLS)
+    names = (claim for _, expected in EXPERIMENTS.values() for each in expected.values() for claim in each)
+    assert {claim.split()[0] for claim in names} == set(of_store.CONTROLS)
 
 
 @pytest.mark.slow
