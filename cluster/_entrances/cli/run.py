@@ -284,7 +284,7 @@ class RunPrinter:
             self._say(f"controls: none was run, because {why}")
             return
         self._say("controls:")
-        for line in control_lines(verdict.controls, reasons=False):
+        for line in control_lines(verdict.controls, reasons=self.details):
             self._say(f"  {printable(line)}")
         if any(result.outcome == "uncontrolled" for result in verdict.controls):
             self._say("  You can name a broken variant as a control (docs/reference/controls.md).")
