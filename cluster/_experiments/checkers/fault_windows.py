@@ -46,6 +46,13 @@ def counted_windows(run: Run, during: str) -> list[Window]:
     return merge_windows((since, max(since, end)) for since, end in windows)
 
 
+def without_gaps(windows: list[Window], gaps: list[Window]) -> list[Window]:
+    for begins, ends in gaps:
+        parts = (part for a, b in windows for part in ((a, min(b, begins)), (max(a, ends), b)))
+        windows = [(since, until) for since, until in parts if since < until]
+    return windows
+
+
 def merge_windows(found: Iterable[Window]) -> list[Window]:
     result: list[Window] = []
     for since, end in sorted(found):

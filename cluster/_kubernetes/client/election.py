@@ -202,7 +202,7 @@ class Elector:
 
     def _fence(self) -> str:
         # The loop's time may be that of the start of its turn, before a pause.
-        if self._host.clock.monotonic() < self.candidate.leading_until():
+        if self._host.clock.monotonic() < self.candidate.leading_until() or self._host.is_disabled("standby"):
             return ""
         return f"{self._host.name} is not the leader of {self._name}: the write was not sent"
 
@@ -210,6 +210,8 @@ class Elector:
         host, subject = self._host, self._subject
         beginning: Trigger = Started()
         while True:
+            if host.is_disabled("standby"):
+                return await work()
             await self._acquire()
             record(host, self.candidate.acquisition(subject, host.name, beginning))
             self._note("leader", explained=True)
@@ -225,7 +227,7 @@ class Elector:
 
     async def _acquire(self) -> None:
         seen = None
-        while not await self._try_acquire_or_renew():
+        while self._host.is_disabled("lease-takeover") or not await self._try_acquire_or_renew():
             if self.candidate.holder != seen:
                 seen = self.candidate.holder
                 self._note("standby")

@@ -121,6 +121,8 @@ def needs_volumes(pod: Object) -> bool:
 
 
 def _may_detach(plan: PlanBuilder, view: View, place: tuple[Object | None, str, str], ctx: Context) -> bool:
+    if ctx.is_disabled("volume-protection"):
+        return True
     volume, name, node_name = place
     node = view.get("Node", "", node_name)
     if node is not None and name not in volumes_in_use(node):

@@ -39,6 +39,8 @@ class Context:
     takeover_revision: int = 0
     """The store's revision when this manager began to lead. A kind whose `last_sync_revision` is lower may lack writes
     of the leader before."""
+    is_disabled: Callable[[str], bool] = frozenset[str]().__contains__
+    """Returns whether a control run has switched off the mechanism of this name."""
 
 
 KeyFunc = Callable[[View, str, Object | None, Object | None], Iterable[str]]

@@ -206,7 +206,7 @@ def _replace_or_create(state: _SyncState, plan: PlanBuilder, due: float, zone: t
     name = job_name(cronjob, due)
     if state.view.get("Job", meta.namespace_of(cronjob), name) is not None:
         return  # not of this CronJob, or the status would have its time
-    if policy == "Forbid" and state.active:
+    if policy == "Forbid" and state.active and not state.ctx.is_disabled("concurrency-policy"):
         running = str(state.active[0].get("name"))
         end = Awaited(subject_at("Job", meta.namespace_of(cronjob), running), "ended")
         plan.waits.append(waiting(cronjob, "cron-forbidden", end, job=running))

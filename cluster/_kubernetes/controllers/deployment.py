@@ -84,7 +84,10 @@ def _roll(state: _SyncState) -> None:
     size = wanted if replicas_of(state.new) > wanted else rollout.new_size(state.deployment, state.sets, state.new)
     if _resize(state, state.new, size):
         return
-    for name, replicas in rollout.old_sizes(state.deployment, state.old, state.new).items():
+    sizes = rollout.old_sizes(state.deployment, state.old, state.new)
+    if state.ctx.is_disabled("rollout-limits"):
+        sizes = dict.fromkeys(map(meta.name_of, state.old), 0)
+    for name, replicas in sizes.items():
         _resize(state, _named(state, name), replicas)
     if not state.scaled:
         _clean_up(state)
@@ -154,7 +157,7 @@ def _create_new(state: _SyncState) -> None:
         if not meta.deleting(taken):
             state.collision = True
         return
-    size = rollout.new_size(deployment, state.sets, None)
+    size = rollout.new_size(deployment, () if state.ctx.is_disabled("rollout-limits") else state.sets, None)
     template = rollout.template_of(deployment)
     labels = {**((template.get("metadata") or {}).get("labels") or {}), rollout.HASH: suffix}
     template["metadata"] = {**(template.get("metadata") or {}), "labels": labels}

@@ -48,6 +48,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         # The deletion is known from the response to a write. The watch may not have delivered earlier dependents yet,
         # which would then neither block the owner nor be orphaned.
         return Plan(requeue_after=WATCH_LAG_RETRY_S)
+    if FOREGROUND in meta.finalizers_of(obj) and ctx.is_disabled("deletion-order"):
+        return Plan((_without_finalizer(obj, FOREGROUND),))
     return _orphan(view, obj) if ORPHAN in meta.finalizers_of(obj) else _foreground(view, obj)
 
 

@@ -210,7 +210,11 @@ class _Autoscaler:
     def _decide(self, best: Result) -> Sequence[Action]:
         window = self._ctx.timing.autoscaler_scale_down_window
         bounds = Bounds(self._current, self._least, int(self._spec["maxReplicas"]), window)
+        if self._ctx.is_disabled("autoscaler-bounds"):
+            bounds = Bounds(self._current, 1, bounds.most + 1, window)
         history = self._memory.histories[self._key]
+        if self._ctx.is_disabled("autoscaler-window"):
+            history.recommended.clear()
         decision = decide(history, self._spec.get("behavior"), bounds, best.replicas, self._ctx.monotonic)
         self._set("AbleToScale", "True", *decision.able)
         self._set("ScalingLimited", "True" if decision.is_limited else "False", *decision.limited)

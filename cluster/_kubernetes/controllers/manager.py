@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -61,7 +61,7 @@ from cluster._kubernetes.controllers.pki_controllers import SigningKeyFiles, pki
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor, PlanFailed
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
-from cluster.controllers.plan import Object, Plan
+from cluster.controllers.plan import DONE, Action, Create, Emit, Object, Plan
 
 LEASE = "kube-controller-manager"
 IGNORED_KINDS = ("Event",)
@@ -173,6 +173,16 @@ class Recorder:
     def event(self, about: Object, type: str, reason: str, message: str) -> None:
         source = self.controller.event_source or self.controller.name
         self.client.event(about, type, reason, message, source=source)
+
+
+def _without_new_pods(plan: Plan) -> Plan:
+    return replace(plan, actions=tuple(action for action in plan.actions if not _is_of_new_pod(action)))
+
+
+def _is_of_new_pod(action: Action) -> bool:
+    if isinstance(action, Emit):
+        return action.reason == "SuccessfulCreate"
+    return isinstance(action, Create) and action.obj["kind"] == "Pod"
 
 
 class Runner:
@@ -340,11 +350,15 @@ class Runner:
 
     def _reconcile(self, key: str) -> Plan | None:
         """None if an object has a value that the reconciler cannot handle; this must stop this key only."""
+        is_disabled = self._host.is_disabled
+        if is_disabled("controller-manager") or is_disabled(self.controller.name):
+            return DONE
         try:
-            return self.controller.reconcile(self._cache, key, self._context(key))
+            plan = self.controller.reconcile(self._cache, key, self._context(key))
         except (ValueError, KeyError, TypeError, StatusError) as error:
             self._failed(key, Failure("reconcile", "", type(error).__name__, str(error)), None)
             return None
+        return _without_new_pods(plan) if is_disabled("pod-creation") else plan
 
     async def _work(self, key: str, plan: Plan, free: asyncio.Semaphore) -> None:
         try:
@@ -378,6 +392,7 @@ class Runner:
             failure=self._failures.get(key),
             memory=self._memory,
             takeover_revision=self._takeover_revision,
+            is_disabled=self._host.is_disabled,
         )
 
     def _failed(self, key: str, failure: Failure, error: StatusError | None) -> None:

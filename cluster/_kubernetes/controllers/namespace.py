@@ -23,7 +23,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return DONE
     plan = PlanBuilder()
     because = seen(namespace, "deleting")
-    plan.add(Purge(key))
+    if not ctx.is_disabled("deletion-order"):
+        plan.add(Purge(key))
     plan.waits.append(waiting(namespace, "namespace-not-empty", because))  # it holds if the plan stops at the purge
     rest = [f for f in finalizers if f != FINALIZER]
     spec = {**(namespace.get("spec") or {}), "finalizers": rest}

@@ -188,6 +188,8 @@ def renew_time(lease: Object | None) -> str:
 
 def _grace(node: Object, ctx: Context) -> float:
     has_status = meta.condition(node, "Ready") is not None
+    if has_status and ctx.is_disabled("node-grace"):
+        return 1.5 * ctx.timing.node_lease_renew
     return ctx.timing.node_monitor_grace if has_status else STARTUP_GRACE_PERIODS * ctx.timing.node_monitor_period
 
 

@@ -27,6 +27,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     finalizer = PVC_PROTECTION if namespace else PV_PROTECTION
     if obj is None or not meta.deleting(obj) or finalizer not in meta.finalizers_of(obj):
         return DONE
+    if ctx.is_disabled("volume-protection"):
+        return Plan((_without(obj, finalizer),))
     if not namespace:
         return DONE if _is_claimed(obj) else Plan((_without(obj, finalizer),))
     if users := _users(indexes.pods_with_claim(view, obj), obj):

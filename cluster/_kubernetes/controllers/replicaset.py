@@ -56,7 +56,8 @@ def _scale(plan: PlanBuilder, view: View, rs: Object, active: list[Object], ctx:
     difference = len(active) - desired_replicas(rs)
     facts = {"pods": len(active), "wanted": desired_replicas(rs), "kind": rs["kind"], "owner": meta.name_of(rs)}
     if difference < 0:
-        for _ in range(min(-difference, CREATE_BURST)):
+        missing = desired_replicas(rs) + 1 if ctx.is_disabled("replica-count") else -difference
+        for _ in range(min(missing, CREATE_BURST)):
             pod = new_pod(rs, random_pod_name(rs, ctx))
             plan.add(decided(Create(pod), "replica-created", counted(rs), **facts))
             plan.add(Emit(rs, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}"))

@@ -66,6 +66,8 @@ class _SyncState:
 
     @property
     def ordered(self) -> bool:
+        if self.ctx.is_disabled("statefulset-order"):
+            return False
         return bool(self.statefulset["spec"].get("podManagementPolicy") != "Parallel")
 
     @property
@@ -170,7 +172,9 @@ def _keep_pod(state: _SyncState, ordinal: int, pod: Object | None) -> bool:
     if pod is None:
         _create_pod(state, ordinal)
         return False
-    if meta.deleting(pod):
+    if meta.deleting(pod) and state.ctx.is_disabled("statefulset-identity"):
+        state.deleted.append(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod), grace=0))
+    elif meta.deleting(pod):
         removal = awaited(pod, "removed")
         state.waits.append(waiting(state.statefulset, "ordinal-awaits-removal", removal, pod=meta.name_of(pod)))
     if views.pod_terminal(pod):
@@ -190,6 +194,8 @@ def _keep_pod(state: _SyncState, ordinal: int, pod: Object | None) -> bool:
 
 def _create_pod(state: _SyncState, ordinal: int) -> None:
     revision = state.current if needs_current_revision(state.statefulset, ordinal) else state.update
+    if state.ctx.is_disabled("statefulset-partition"):
+        revision = state.update
     pod = identity.pod_for(state.statefulset, revision.template, revision.name, ordinal)
     if _create_claims(state, ordinal):
         because = counted(state.statefulset, subject_of("Pod", pod))

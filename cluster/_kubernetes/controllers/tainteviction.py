@@ -46,6 +46,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         _cancel(plan, timers, key)
     if pod is None:
         return plan.build()
+    if ctx.is_disabled("toleration-time"):
+        pod = {**pod, "spec": {**pod["spec"], "tolerations": []}}
     node = view.get("Node", "", views.pod_node(pod))
     if node is not None:  # the deletion of a Node stops no timer
         _set_timer(plan, timers, pod, node, ctx.monotonic)

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
-from cluster._experiments.checkers.fault_windows import Window
+from cluster._experiments.checkers.fault_windows import Window, without_gaps
 from cluster._experiments.checkers.lost_hosts import api_outages, timing_of
 from cluster._experiments.checkers.object_checks import (
     Object,
@@ -126,15 +126,8 @@ def connected_windows(run: Run, reconnect: float | None) -> dict[str, list[Windo
     connected = {}
     for node, ready in kubelet_ready_windows(run).items():
         windows = [*ready[:1], *((since + reconnect, until) for since, until in ready[1:])]
-        connected[node] = _without(windows, outages)
+        connected[node] = without_gaps(windows, outages)
     return connected
-
-
-def _without(windows: list[Window], gaps: list[Window]) -> list[Window]:
-    for begins, ends in gaps:
-        parts = (part for a, b in windows for part in ((a, min(b, begins)), (max(a, ends), b)))
-        windows = [(since, until) for since, until in parts if since < until]
-    return windows
 
 
 def _longest_overlap(windows: list[tuple[float, float]], since: float, until: float) -> tuple[float, float]:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from operator import itemgetter
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding, Located, Needs, Violation
+from cluster._experiments.checkers.kubernetes.node_taints import is_evicted_by_taint, taint_periods, tolerated_seconds
 from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import (
@@ -159,6 +161,10 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
             continue
         violation = _violation(duplicate)
         violations.add_violation(violation.sentence, hosts=violation.hosts)
+    for pod in _wrongly_evicted(run, pods):
+        node = views.pod_node(pod)
+        sentence = f"{describe_object(pod)} was evicted from {node}, though it tolerates that node's taints for ever"
+        violations.add_violation(sentence, pod, hosts=[node])
     for daemon_set in sets.values():
         for sentence, hosts in _missing_pods(run, nodes, daemon_set, changed, run.meta.seconds - options["within"]):
             violations.add_violation(sentence, daemon_set, hosts=hosts)
@@ -167,6 +173,16 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
     seen = {meta.uid_of(event.object) for event in observer_events(run, "DaemonSet")}
     summary = f"holds for {counted(len(seen), 'DaemonSet')} and {counted(len(pods), 'event')} of pods"
     return replace(finding, summary=summary) if finding.outcome == "ok" else finding
+
+
+def _wrongly_evicted(run: Run, events: Iterable[RawWatchEvent]) -> Iterator[Object]:
+    """A DaemonSet's pod stays on a lost node. Its successor would hide an eviction by the end of the run."""
+    evicted = {meta.uid_of(e["object"]): e["object"] for e in events if is_evicted_by_taint(e["object"])}
+    periods = taint_periods(run) if evicted else {}
+    for pod in evicted.values():
+        taints = [taint for period in periods.get(views.pod_node(pod), ()) for taint in period.taints]
+        if taints and tolerated_seconds(taints, views.tolerations(pod)) == math.inf:
+            yield pod
 
 
 def _track_daemon_set(sets: dict[str, Object], changed: dict[str, float], event: ObjectEvent) -> None:

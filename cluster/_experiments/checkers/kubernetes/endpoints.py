@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from cluster._experiments.checkers.checker import Check, Finding, Located, Needs
+from cluster._experiments.checkers.fault_windows import Window, without_gaps
+from cluster._experiments.checkers.kubernetes.manager_timers import manager_outages
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, ViolationCollector, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -21,6 +23,8 @@ Endpoint = tuple[str, str]
 class _UnfitEndpoints:
     """Endpoints that are marked ready but should not be: since when, and why."""
 
+    outages: list[Window]
+    """The times without a working controller manager. After each it has the whole time limit again."""
     since: dict[Endpoint, tuple[float, Located]] = field(default_factory=dict)
     reported: set[Endpoint] = field(default_factory=set)
     revived: set[str] = field(default_factory=set)
@@ -30,7 +34,8 @@ class _UnfitEndpoints:
 def check_endpoints_ready(run: Run, options: Options) -> Finding:
     """Kubernetes, "EndpointSlices", condition ready; and the node lifecycle controller, which marks pods of a lost node
     as not ready."""
-    violations, objects, unfit = ViolationCollector("no-dead-endpoints"), ObjectCache(), _UnfitEndpoints()
+    violations, objects = ViolationCollector("no-dead-endpoints"), ObjectCache()
+    unfit = _UnfitEndpoints(manager_outages(run))
     for event in observer_events(run, "EndpointSlice", "Pod", "Node"):
         _report_overdue(violations, unfit, event.time, options["within"])
         if event.kind == "Pod" and _turns_ready(event.object, objects):
@@ -84,7 +89,8 @@ def _unfit_reason(pod: Object | None, objects: ObjectCache, revived: set[str]) -
 
 def _report_overdue(violations: ViolationCollector, unfit: _UnfitEndpoints, now: float, within: float) -> None:
     for endpoint, (since, (text, nodes)) in unfit.since.items():
-        if now - since > within and endpoint not in unfit.reported:
+        is_overdue = any(end - begin > within for begin, end in without_gaps([(since, now)], unfit.outages))
+        if is_overdue and endpoint not in unfit.reported:
             unfit.reported.add(endpoint)
             violations.add_violation(
                 f"EndpointSlice {endpoint[0]} listed {text} as ready from {since:.3f} s to {now:.3f} s", hosts=nodes
@@ -95,8 +101,8 @@ CHECKS: Mapping[str, Check] = {
     "no-dead-endpoints": Check(
         "No EndpointSlice lists a pod as ready that is not.",
         check_endpoints_ready,
-        ("events",),
-        {"within": Option("duration", "time that the endpoint may stay ready", 3.0)},
-        needs=Needs(kinds=("Pod", "Node", "EndpointSlice")),
+        ("events", "strikes"),
+        {"within": Option("duration", "time that the endpoint may stay ready while a controller manager works", 3.0)},
+        needs=Needs(kinds=("Pod", "Node", "EndpointSlice", "Lease")),
     ),
 }

@@ -8,17 +8,19 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Iterator
+from itertools import pairwise
 from operator import itemgetter
 
 from cluster._base.config import Timing
 from cluster._experiments.checkers.fault_windows import Window, merge_windows
 from cluster._experiments.checkers.kubernetes.leader_leases import LEASES
 from cluster._experiments.checkers.lost_hosts import timing_of
-from cluster._experiments.checkers.object_checks import journal_events
+from cluster._experiments.checkers.object_checks import journal_events, observer_events
 from cluster._experiments.checkers.reach import hosts_of
 from cluster._experiments.history.absences import ENDS
 from cluster._experiments.history.effects import HARMLESS, ON_LINKS, Effect
 from cluster._experiments.history.run import InjectedFault, Run
+from cluster._kubernetes.api.meta import key_of
 from cluster._world.faults import POD
 
 _MANAGER = "controller-manager"
@@ -66,6 +68,17 @@ class ManagerTimers:
                 longest = max(longest, min(break_begins, ended) - max(since, began))
             since = max(since, break_ends)
         return longest
+
+
+def manager_outages(run: Run) -> list[Window]:
+    """Returns the times in which a fault has kept all managers from renewing their Lease, as in a failover."""
+    lease, period = f"kube-system/{LEASES[_MANAGER]}", timing_of(run).leader_retry
+    renewals = [event.time for event in observer_events(run, "Lease") if key_of(event.object) == lease]
+    silences = [
+        (since, until) for since, until in pairwise([*renewals, run.meta.seconds]) if until > since + 2 * period
+    ]
+    timers = ManagerTimers(run, slack=period)
+    return [(since, until) for since, until in silences if timers.is_disturbed(since + period)]
 
 
 def has_lab_lifecycle(run: Run) -> bool:

@@ -12,9 +12,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
-from cluster._experiments.checkers.fault_windows import faults_affecting
+from cluster._experiments.checkers.fault_windows import faults_affecting, without_gaps
 from cluster._experiments.checkers.kubernetes.containers import RECONNECT, connected_windows
 from cluster._experiments.checkers.kubernetes.endpoints import SERVICE
+from cluster._experiments.checkers.kubernetes.manager_timers import manager_outages
 from cluster._experiments.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import ObjectEvent, Run
@@ -95,9 +96,10 @@ class _ProxyState:
 
 def check_proxy_routes(run: Run, options: Options) -> Finding:
     """Kubernetes, "Virtual IPs and Service Proxies": new connections go to ready endpoints. Only the time in which the
-    proxy's node is Ready, its kubelet runs and the API serves counts."""
+    proxy's node is Ready, its kubelet runs, the API serves and a controller manager works counts."""
     violations, connected = ViolationCollector("proxies-follow"), connected_windows(run, options["reconnect"])
-    by_proxy = {host: connected.get(machine, []) for host, machine in run.meta.machines.items()}
+    outages = manager_outages(run)
+    by_proxy = {host: without_gaps(connected.get(machine, []), outages) for host, machine in run.meta.machines.items()}
     state = _ProxyState(options["within"], violations, by_proxy)
     # The API's endpoint is no pod, and the pods of an imported Service are in other clusters.
     without_pods = {"default/kubernetes", *_imported_services(run)}
@@ -174,6 +176,6 @@ CHECKS: Mapping[str, Check] = {
         check_proxy_routes,
         ("records", "events", "strikes"),
         {"within": Option("duration", "time that the proxy has to notice", 5.0), **RECONNECT},
-        needs=Needs(kinds=("Pod", "Node", "EndpointSlice")),
+        needs=Needs(kinds=("Pod", "Node", "EndpointSlice", "Lease")),
     ),
 }

@@ -75,6 +75,8 @@ def check_replicas_reached(run: Run, options: Options) -> Finding:
     changed: dict[str, float] = {}
     for event in observer_events(run, *_SETS, "Pod"):
         before = objects.apply(event)
+        if event.kind == "Pod" and before is not None and _is_written_off(before):
+            continue
         if before is None or event.type == "DELETED" or _wishes(before) != _wishes(event.object):
             reference = meta.controller_of(event.object) if event.kind == "Pod" else None
             changed[reference["uid"] if reference else meta.uid_of(event.object)] = event.time
@@ -100,6 +102,11 @@ def check_replicas_reached(run: Run, options: Options) -> Finding:
 
 
 _SETS = ("ReplicaSet", "ReplicationController", "StatefulSet")
+
+
+def _is_written_off(pod: Object) -> bool:
+    """Only a StatefulSet waits for the removal of a deleted pod. The other sets get no new time from it."""
+    return meta.deleting(pod) and (meta.controller_of(pod) or {}).get("kind") != "StatefulSet"
 
 
 def _wishes(obj: Object) -> tuple[object, ...]:
