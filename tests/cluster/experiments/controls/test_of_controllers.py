@@ -8,7 +8,7 @@ import yaml
 
 from cluster._experiments.controls.of_controllers import CONTROLS, NO_CONTROL
 from tests.cluster.experiments.controls.playing import load, outcomes, play
-from tests.zoo.bugs import BUGS
+from tests.zoo.bugs import controllers, timers
 
 
 def manifest(version, kind, name, spec=None, **metadata):
@@ -169,7 +169,7 @@ def test_the_experiments_have_every_check():
 
 
 def test_a_check_without_a_control_finds_a_planted_bug():
-    assert set(NO_CONTROL) <= {bug.check for bug in BUGS.values()}
+    assert set(NO_CONTROL) <= {bug.check for bug in (controllers.BUGS | timers.BUGS).values()}
 
 
 @pytest.mark.slow
