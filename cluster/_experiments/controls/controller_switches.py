@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from cluster._experiments.controls.control import switching_off
 
 MANAGER = switching_off("controller-manager", "without a controller manager", "how controllers react")
 CREATION = switching_off("pod-creation", "when controllers create no pods", "that missing pods are created")
 TAKEOVER = switching_off("lease-takeover", "when nobody takes over a Lease", "the failover of leaders")
-STANDBY = switching_off("standby", "when an old leader works without its Lease", "that it stands by")
+STANDBY = replace(
+    switching_off("standby", "when an old leader works without its Lease", "that it stands by"), decides=False
+)
+"""It shows only if the old leader wins a race, which a right experiment cannot ensure."""
 ENDPOINTS = switching_off("endpointslice-controller", "when endpoints never change", "the failover of a Service")
 GRACE = switching_off("node-grace", "when one missed heartbeat marks a node", "the grace period")
 TOLERATIONS = switching_off("toleration-time", "when taints evict every pod at once", "tolerations")

@@ -86,10 +86,19 @@ def _of_conditions(conditions: Iterable[AskedCondition], time: float, run: Run) 
 def _of_await(scenario: Scenario, check: CheckSpec, run: Run) -> list[Control]:
     args = check.options["step"].args
     asked = as_asked(args["condition"], args.get("expect") == "never")
-    time = max(m.time for m in run.moments if (m.place, m.condition) == (check.place, asked))
+    *_, last = (m for m in run.moments if (m.place, m.condition) == (check.place, asked))
+    time = last.time
+    if last.never_false and _has_pods_of_timeline(asked, run):
+        return []
     if asked.subject == "steady" and not (asked.never or asked.negated):
         return _of_steady_state(scenario, time, run)
     return [] if args["condition"].query else _of_conditions([asked], time, run)
+
+
+def _has_pods_of_timeline(asked: AskedCondition, run: Run) -> bool:
+    """If the timeline has made its pods before the first fault, a control would fail it without any fault."""
+    lost = LostPods(run)
+    return any(lost.is_new(pod, run.strikes[0].since) for pod in lost.of(asked.subject, asked.name))
 
 
 def _of_steady_state(scenario: Scenario, time: float, run: Run) -> list[Control]:

@@ -71,7 +71,8 @@ class Runner:
         self.workloads = WorkloadRunner(self.context, self._observer)
         self._timeline = Timeline(self.context, self._observer)
         self._timeline.before_first_fault = self.workloads.await_first_answers
-        self._timeline.abort = self.workloads.abort
+        if not scenario.disabled:  # a control run has to reach its faults, also after an await has failed
+            self._timeline.abort = self.workloads.abort
         self._machines: dict[Address, str] = {}
         self._complete = False
         self._before_states: Run | None = None

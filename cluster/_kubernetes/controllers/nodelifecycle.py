@@ -109,6 +109,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if ctx.monotonic >= memory.next_pass - _ROUNDING:
         _monitor(plan, view, ctx)
     if key == MONITOR:
+        if ctx.is_disabled("node-grace"):  # a node's own key sleeps for the whole grace period
+            _mark_silent_nodes(plan, view, ctx)
         plan.requeue_in(memory.next_pass - ctx.monotonic)
     elif (node := view.get("Node", "", key)) is not None:
         _update_node(plan, node, view.get("Lease", LEASE_NAMESPACE, key), ctx)
@@ -136,6 +138,12 @@ def _monitor(plan: PlanBuilder, view: View, ctx: Context) -> None:
     memory.zones.suspects = tuple(sorted(memory.silent))
     _handle_full_disruption(memory, ctx.monotonic)
     memory.zones.update_rates(ctx.timing.eviction_interval, ctx.monotonic)
+
+
+def _mark_silent_nodes(plan: PlanBuilder, view: View, ctx: Context) -> None:
+    for node in view.list("Node"):
+        if meta.name_of(node) in ctx.memory.silent and views.node_ready(node):
+            mark_unknown(plan, node, view.get("Lease", LEASE_NAMESPACE, meta.name_of(node)), ctx)
 
 
 def _register(plan: PlanBuilder, nodes: dict[str, Object], memory: NodeHealthMonitor) -> None:

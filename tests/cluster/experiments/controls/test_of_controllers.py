@@ -24,7 +24,7 @@ def job(seconds, **more):
 def experiment(objects, steady, timeline, checks, masters=1, workers=2, profile="fast", **more):
     cluster = {"masters": masters, "workers": workers, "dns": False, "profile": profile, "objects": objects}
     parts = {"steadyState": [steady], "timeline": yaml.safe_load(timeline), "checks": yaml.safe_load(f"[{checks}]")}
-    return yaml.safe_dump({"capstan": 1, "title": "A test", "cluster": cluster, "duration": "1s", **parts, **more})
+    return yaml.safe_dump({"capstan": 1, "title": "A test", "cluster": cluster, **parts, **more})
 
 
 NGINX, AGENT, NOTES = "deployment-nginx.yaml", "daemonset-log-agent.yaml", "statefulset-notes.yaml"
@@ -120,17 +120,19 @@ EXPERIMENTS = {
     "jobs and owners": experiment(
         [
             NGINX,
+            AGENT,
             manifest("batch/v1", "Job", "once", job(2, ttlSecondsAfterFinished=1)),
             manifest("batch/v1", "CronJob", "tick", CRON),
         ],
-        "job once active = 1",
+        "pods running >= 2",
         "[delete: {kind: Deployment, name: nginx}, {await: job once is complete, within: 5s}, wait: 11s]",
         "job-pods-counted-once, finished-jobs-expire, cronjob-runs-once, garbage-collected",
     ),
     "deletions": experiment(
         [NGINX, manifest("v1", "Namespace", "shop"), manifest("v1", "ConfigMap", "prices", namespace="shop")],
-        "deployment nginx ready = 2",
+        "all nodes are Ready",
         """
+        - await: deployment nginx ready = 2
         - patch: {object: deployment/nginx, patch: {metadata: {finalizers: [foregroundDeletion]}}}
         - delete: {kind: Deployment, name: nginx}
         - delete: {kind: Namespace, name: shop}
@@ -203,7 +205,7 @@ def test_no_reaction_is_demanded_where_healing_restores_the_steady_state(fault):
 
 
 @pytest.mark.slow
-@pytest.mark.soak(name=["master-lost", "node-lost-during-rollout", "workers-join-and-leave"])
+@pytest.mark.soak(name=["master-lost", "identity-on-a-lost-node", "node-lost-during-rollout", "workers-join-and-leave"])
 @pytest.mark.parametrize(
     "name",
     [
