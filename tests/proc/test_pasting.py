@@ -36,7 +36,7 @@ def paste(line, folder, status=0):
 def test_a_replay_line_repeats_the_run(folders):
     here, there = folders
     shutil.copy(ROOT / "scenarios/minority-with-leader.yaml", here / "my scenario.yaml")
-    said = paste(f"{LAUNCH} run 'my scenario.yaml' --world sim --seed 3 --no-report --out run", here)
+    said = paste(f"{LAUNCH} run 'my scenario.yaml' --world sim --seed 3 --no-report --details --out run", here)
     paste(re.search("^replay: (.*)", said, re.MULTILINE)[1] + " --no-report --out run", there)
     assert load(there / "run")[0].meta.digest == load(here / "run")[0].meta.digest
 

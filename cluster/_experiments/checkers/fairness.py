@@ -147,7 +147,6 @@ def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, s
         yield gap("store-untouched")
     yield from _unjudged(run, subjects, applications)
     yield from _weaker(run, applications)
-    yield from _unrevealed_lies(run)
     yield from (gap("pods-unknown", why=each.unseen) for each in applications if each.unseen)
 
 
@@ -158,22 +157,6 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     if brief := [fault for fault in healed if all(each.fault is not fault for each in weak)]:
         yield gap("healed-at-once", faults=_listed(brief))
     yield from (gap("fault-left-out", place=event.place) for event in run.moments if event.role == "left out")
-
-
-def _unrevealed_lies(run: Run) -> Iterator[Gap]:
-    """A volume that lies about its syncs behaves like any other until its machine loses power."""
-    faults = hitting(run)
-    cuts = [each for each in faults if each.losses and each.did("unsynced lost")]
-    lies = [each for each in faults if each.did("disk lying") and not each.did("unsynced lost")]
-    for lie in lies:
-        pods = {name.removeprefix(POD) for name in lie.targets if name.startswith(POD)}
-        later = (cut for cut in cuts if cut.effects_of("unsynced lost")[0].since >= lie.since)
-        reveals = (
-            any(loss.pod in pods for loss in cut.losses or ()) or machines_of(run, cut) & machines_of(run, lie)
-            for cut in later
-        )
-        if (pods or lie.on_containers) and not any(reveals):
-            yield gap("lie-unrevealed", fault=lie.name)
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:

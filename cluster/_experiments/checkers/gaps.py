@@ -30,7 +30,6 @@ WORDS: Mapping[str, str] = {
     "stale-reads-allowed": "later reads lacked {elements}, and `{check}` allows that without `linearizable: true`",
     "duplicates-allowed": "`{check}` saw {duplicates}, and allows that without `duplicates: false`",
     "unsynced-kept": "`{fault}` kept what was not synced, which a plain `poweroff` would lose",
-    "lie-unrevealed": "no power cut followed `{fault}`, and only that would show what the lie loses",
     "no-crash": "no pod crashed, since `{fault}` lets a program save its data first",
     "no-restart": "no restart followed `{fault}`, so the answers may have come from memory",
     "quiet-before-cut": "no write was acknowledged in the {seconds} s before a power cut",

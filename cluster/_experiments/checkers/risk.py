@@ -45,6 +45,7 @@ from cluster._kubernetes.api.meta import key_of
 from cluster._world.power import VolumeLoss
 
 _ENDING: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off", "removed", "evicted", "deleted")
+_HARMING_FILES: tuple[EffectKind, ...] = (*fairness.BEYOND_HEALING, "disk failing", "disk lying")
 _BESIDE_PODS = {"ConfigMap", "Secret", "Service", "Ingress", "NetworkPolicy", "PersistentVolumeClaim"}
 """The kinds of objects whose deletion leaves a pod running."""
 _OPENING = 1.0
@@ -170,7 +171,7 @@ class Exposure:
             yield gap("fault-missed", faults=some_names([f"`{each.name}`" for each in missed]))
         last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
         for fault in self._struck:
-            if fault.did(*fairness.BEYOND_HEALING, "disk failing") and not fault.may_miss and fault.since > last_end:
+            if fault.did(*_HARMING_FILES) and not fault.may_miss and fault.since > last_end:
                 yield gap("no-restart", fault=fault.name)
 
     def _only_graceful_ends(self) -> Iterator[Gap]:

@@ -250,6 +250,7 @@ def cutting(source):
         (cutting("outside"), {}, ""),
         (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no-restart"),
         (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
+        (on("disk", 8, "db-0", name="it", args={"way": "lie"}), {}, "no-restart"),
         (on("delete", 8, "db-0", name="it"), {}, "no-crash"),
         (on("delete", 8, "db-0", name="it", args={"grace": 0}), {}, ""),
         (

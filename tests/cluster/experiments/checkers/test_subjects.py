@@ -275,24 +275,6 @@ def test_a_cut_of_tracked_volumes_may_hold_and_its_losses_are_listed_by_file():
     assert any("/data/wal of default/db-0: 40 bytes and 1 name" in sentence for sentence in sentences)
 
 
-LIE = fault("disk", "pod/default/db-0", args={"way": "lie"})
-
-
-@pytest.mark.parametrize(
-    ("others", "is_tested"),
-    [
-        ([power_cut()], True),
-        ([], False),
-        ([replace(power_cut(), since=1, until=2)], False),
-        ([replace(power_cut(), args={"unsynced": "kept"})], False),
-        ([replace(power_cut(), losses=(VolumeLoss("default/web-0", "/data"),))], False),
-    ],
-)
-def test_a_lie_is_tested_only_by_a_later_cut_of_its_volumes(others, is_tested):
-    untested = gap_keys(evaluate(shop(LIE, *others), [LINEARIZABLE]))
-    assert ("lie-unrevealed" in untested) is not is_tested
-
-
 def test_a_power_cut_without_volumes_and_the_wipe_of_a_kubelet_are_what_they_say():
     assert (
         outcomes(shop(fault("poweroff", "worker-0"), fault("kill", "kubelet-1", args={"disk": "wipe"}))) == ["ok"] * 2
