@@ -16,7 +16,7 @@ def blocks(language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
 
 
-@pytest.mark.parametrize(("number", "action", "status"), [(0, "poweroff", 1), (1, "drain", 0)])
+@pytest.mark.parametrize(("number", "action", "status"), [(0, "poweroff", 1), (1, "drain", 0), (2, "drain", 0)])
 def test_the_scenario_prints_what_the_guide_shows(
     number: int,
     action: str,

@@ -167,7 +167,11 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     printer.begin(scenario, venue, seed)
     run = _execute(printer, flags["on"], scenario, seed, venue, place)
     controls = runs.ControlRuns(partial(_execute, RunPrinter(quiet=True), ""), printer.begin_control)
-    verdict = runs.judge(run, scenario, place, report=flags["report"], controls=controls if control else None)
+    try:
+        verdict = runs.judge(run, scenario, place, report=flags["report"], controls=controls if control else None)
+    except KeyboardInterrupt:
+        print(printable(f"interrupted before a verdict; the run is in {place}"), file=sys.stderr)
+        raise
     printer.end(run, verdict, place, report=flags["report"])
     if control:
         printer.end_controls(verdict)

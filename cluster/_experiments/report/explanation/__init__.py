@@ -43,7 +43,7 @@ __all__ = ["Section", "explain", "explanation_lines", "violation_times"]
 def explain(run: Run, verdict: Verdict) -> list[Section]:
     """Returns the parts of the explanation. A run that holds has only its expected violations, its outages, and what
     happened to operators."""
-    holds = verdict.outcome == "holds"
+    holds = _has_held(verdict)
     parts = _parts(run, holds) if run.members else {HUB: run}
 
     def each(find: Callable[[Run], Iterable[Section]]) -> list[Section]:
@@ -60,6 +60,11 @@ def explain(run: Run, verdict: Verdict) -> list[Section]:
     seen += of_operators
     hints = [*each(loopback_hints), *usual_mistakes(run, verdict)]
     return each_log_once([*hints, *each(client_problems), *violations(run, verdict), *seen])
+
+
+def _has_held(verdict: Verdict) -> bool:
+    """A run that only its controls have made unknown has no failure to explain."""
+    return verdict.outcome == "holds" or verdict.missing == "control"
 
 
 def violation_times(run: Run, verdict: Verdict) -> list[float]:
@@ -88,7 +93,7 @@ def _parts(run: Run, holds: bool) -> dict[str, Run]:
 def explanation_lines(run: Run, verdict: Verdict, *, with_mistakes: bool = True) -> list[str]:
     """Returns the explanation for the terminal. If the run holds and no violation was expected, it has only the
     webhooks that failed, since requests may have passed them unchecked."""
-    if verdict.outcome == "holds" and all(result.finding.outcome == "ok" for result in verdict.results):
+    if _has_held(verdict) and all(result.finding.outcome == "ok" for result in verdict.results):
         return as_lines(webhooks(run))
     sections = [part for part in explain(run, verdict) if with_mistakes or part.title != MISTAKES]
     # One chain is shown in full: the first of the sections, or else that of what a violated check names.

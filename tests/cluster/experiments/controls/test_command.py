@@ -53,6 +53,7 @@ def test_a_control_that_holds_makes_the_verdict_unknown_everywhere(capsys):
     assert run(MISTAKEN, "-o", "json") == 2
     printed = json.loads(capsys.readouterr().out)
     assert [each["outcome"] for each in printed["controls"]] == ["untested"]
+    assert "explanation" not in printed
     assert json.loads(Path("run/verdict.json").read_text()).items() <= printed.items()
     for name, mark in (("report.html", 'class="verdict unknown"'), ("junit.xml", 'errors="1"')):
         text = Path("run", name).read_text()
