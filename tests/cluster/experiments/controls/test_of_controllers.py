@@ -32,7 +32,7 @@ HTTP = {"type": "http", "options": {"service": "nginx"}}
 BUDGET = manifest(
     "policy/v1", "PodDisruptionBudget", "nginx", {"minAvailable": 1, "selector": {"matchLabels": {"app": "nginx"}}}
 )
-CRON = {"schedule": "@every 2s", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": job(5)}}
+CRON = {"schedule": "@every 30s", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": job(60)}}
 TARGET = "{{spec: {{maxReplicas: 5, metrics: [{{type: Resource, resource: {{name: cpu, target: {}}}}}]}}}}"
 BUSY, IDLE = (TARGET.format(f"{{type: Utilization, averageUtilization: {percent}}}") for percent in (5, 90))
 
@@ -120,13 +120,19 @@ EXPERIMENTS = {
     "jobs and owners": experiment(
         [
             NGINX,
-            AGENT,
-            manifest("batch/v1", "Job", "once", job(2, ttlSecondsAfterFinished=1)),
-            manifest("batch/v1", "CronJob", "tick", CRON),
+            manifest("batch/v1", "Job", "brief", job(2, ttlSecondsAfterFinished=1)),
+            manifest("batch/v1", "Job", "once", job(2)),
         ],
-        "pods running >= 2",
+        "pods job-name=once bound = 1",
         "[delete: {kind: Deployment, name: nginx}, {await: job once is complete, within: 5s}, wait: 11s]",
-        "job-pods-counted-once, finished-jobs-expire, cronjob-runs-once, garbage-collected",
+        "job-pods-counted-once, finished-jobs-expire, garbage-collected",
+    ),
+    "cronjob": experiment(
+        [manifest("batch/v1", "CronJob", "tick", CRON)],
+        "all nodes are Ready",
+        "[wait: 65s]",
+        "cronjob-runs-once",
+        profile="kubernetes",
     ),
     "deletions": experiment(
         [NGINX, manifest("v1", "Namespace", "shop"), manifest("v1", "ConfigMap", "prices", namespace="shop")],
