@@ -56,3 +56,8 @@ checks:
 - lost-writes:
   expect: violated
   because: the old master acknowledges writes until its replicas have been silent for more than 5 s
+controls:                             # `run --control` shows that the bound of 100 is due to the setting
+- name: no-min-replicas
+  checks: [lost-writes]
+  objects:
+  - {apiVersion: v1, kind: ConfigMap, metadata: {name: redis}, data: {redis.conf: "repl-diskless-sync-delay 0\n"}}

@@ -89,9 +89,11 @@ def _of_control_plane(run: Run, cut: InjectedFault, operations: Sequence[Operati
             servers.update((host, machine))
     wanted = [side for side in cut.groups if not servers.isdisjoint(side)]
     if len(wanted) < 2:
-        if servers.isdisjoint(cut.targets) or run.meta.federation:
+        # The servers stay together, so only a client on a machine that has lost them would notice the cut.
+        machines = set(run.meta.machines.values())
+        wanted = [side for side in cut.groups if side not in wanted and machines.issuperset(side)]
+        if not wanted or servers.isdisjoint(cut.targets) or run.meta.federation:
             return None
-        wanted = [side for side in cut.groups if side not in wanted]  # only a client there would notice the cut
     sites = {_site(run, o) for o in clients}
     served = [side for side in cut.groups if any(machine_of(run, name) in sites for name in side)]
     return Sides(tuple(served), tuple(side for side in wanted if side not in served))

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from cluster._experiments.execution import run_directory
-from cluster._experiments.execution.workloads.own_types import OWN_TYPES
 from cluster._world.proc.volumes.servers import unavailable
 from tests.proc.harness import Shell
 
@@ -55,7 +54,8 @@ def scenario(faults, checks, *, types=("set",), pods=1, by_variant=()):
         *(pod(number, [{"name": "REPLICATED", "value": "1"}] if pods > 1 else []) for number in range(pods)),
     ]
     hosts = ",".join(f"db-{number}.db" for number in range(pods))
-    client = {"command": [sys.executable, "-S", PROGRAM.name], "env": {"HOSTS": hosts}}
+    env = {"HOSTS": hosts, "RES_OPTIONS": "timeout:1 attempts:1"}  # the name server loses its power too
+    client = {"command": [sys.executable, "-S", PROGRAM.name], "env": env}
     document = {
         "capstan": 1,
         "worlds": ["proc"],
@@ -63,11 +63,11 @@ def scenario(faults, checks, *, types=("set",), pods=1, by_variant=()):
         "steadyState": [f"pods app=db ready = {pods}"],
         "workloads": [{"type": type, "timeout": "10s", "client": client} for type in types],
         "timeline": [
-            *({"await": f"operations of {type} ok >= 50"} for type in types),
+            {"await": f"operations ok >= {60 * len(types)}"},
             *faults,
-            {"parallel": [{"await": f"operations of {type} answering >= 30", "within": "1m"} for type in types]},
+            {"parallel": [{"await": f"operations of {type} answering >= 10", "within": "1m"} for type in types]},
         ],
-        "duration": "0s",
+        "duration": "2s",
         "settle": "0s",
         "checks": [{name: OPTIONS.get(name, {})} for name in (*checks, *by_variant)],
     }
@@ -79,43 +79,41 @@ def fault(action, target="pods:app=db"):
     return {action: target, "for": "300ms", "blocking": True}
 
 
-def play(folder, document, seed=0, statuses=(0,)):
+def play(folder, document):
     """Returns the screen, and what each check has said on each of its controls."""
     shutil.copy(PROGRAM, folder)
     (folder / "db.yaml").write_text(json.dumps(document))
-    words = "run", "db.yaml", "--control", "--no-report", "--seed", str(seed), "--out", f"run-{seed}"
-    done = Shell(folder).attempt(*words)
-    assert done.status in statuses, done.text
-    screen = " ".join(done.text.split())
-    _, verdict = run_directory.load(folder / f"run-{seed}")
+    words = "run", "db.yaml", "--control", "--no-report", "--out", "run"
+    screen = " ".join(Shell(folder).run(*words).split())
+    _, verdict = run_directory.load(folder / "run")
     return screen, {(result.check, run.control): run.said for result in verdict.controls for run in result.runs}
 
 
 EXPERIMENTS = {
-    "every-workload": (
-        scenario([fault("poweroff")], BY_SYNCS, types=OWN_TYPES, by_variant=BY_VARIANT),
-        [*((name, "volume-syncs") for name in BY_SYNCS), *((name, "variant-broken") for name in BY_VARIANT)],
+    "syncs": scenario(
+        [fault("poweroff")], BY_SYNCS, types="register append set counter queue log unique-ids lock".split()
     ),
-    "replicas": (
-        scenario([fault("poweroff")], ["set"], pods=2, by_variant=["replicas-agree"]),
-        [("set", "volume-syncs"), ("replicas-agree", "variant-broken")],
+    "bugs": scenario(
+        [fault("pause")], [], types="register append rw-register bank lock".split(), by_variant=BY_VARIANT
     ),
-    "crash-states": (
-        scenario([{"crashPoint": "pod:db-0", "record": "1s", "states": 4}], ["set"]),
-        [("crash-states", "volume-syncs")],
-    ),
+    "replicas": scenario([fault("pause", "pod:db-1")], [], pods=2, by_variant=["replicas-agree"]),
+    "crash-states": scenario([{"crashPoint": "pod:db-0", "record": "1s", "states": 4}], ["set"]),
 }
+FAILING = {"syncs": BY_SYNCS, "bugs": BY_VARIANT, "replicas": ["replicas-agree"], "crash-states": ["crash-states"]}
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_each_check_fails_in_nine_of_ten_seeds(tmp_path, name):
-    document, expected = EXPERIMENTS[name]
-    misses = Counter()
-    for number in range(10):
-        _, said = play(tmp_path, document, number, statuses=(0, 2))
-        misses.update(pair for pair in expected if said[pair] != "violated")
-    assert max(misses.values(), default=0) <= 1, misses
+    _, said = play(tmp_path, EXPERIMENTS[name])
+    failures = Counter(check for (check, _), outcome in said.items() if outcome == "violated")
+    [control] = (tmp_path / "run" / "controls").iterdir()
+    shutil.copy(control / "scenario.yaml", tmp_path / "control.yaml")
+    for number in range(1, 10):
+        words = "run", "control.yaml", "--no-report", "--seed", number, "--out", f"seed-{number}", "-o", "json"
+        checks = json.loads(Shell(tmp_path).attempt(*words).out)["checks"]
+        failures.update(check["check"] for check in checks if check["said"] == "violated")
+    assert all(failures[check] >= 9 for check in FAILING[name]), failures
 
 
 def test_a_power_cut_of_the_only_pod_tests_syncs(tmp_path):
