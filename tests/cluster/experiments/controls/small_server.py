@@ -98,9 +98,12 @@ class Store:
     def queue(self, f, key, value):
         if f == "enqueue":
             return self.put(key, value)
-        if len(lists[f"taken {key}"]) == len(lists[key]):
+        taken = lists[f"taken {key}"]
+        if value in taken:
+            return lists[key][taken.index(value)]
+        if len(taken) == len(lists[key]):
             return None
-        return lists[key][self.put(f"taken {key}", 0) - 1]
+        return lists[key][self.put(f"taken {key}", value) - 1]
 
     def lock(self, f, key, value):
         owner, until = self.get(key) or (None, 0)
@@ -171,7 +174,11 @@ def be_client():
     host = hosts[int(os.environ["CAPSTAN_CLIENT"]) % len(hosts)]
     for line in sys.stdin:
         request = json.loads(line) | {"workload": os.environ["CAPSTAN_WORKLOAD"]}
-        print(json.dumps(ask(host, request) | {"id": request["id"]}), flush=True)
+        if request["f"] == "dequeue":
+            request["value"] = os.urandom(8).hex()  # so that it can be repeated, and leaves no element in doubt
+        while (reply := ask(host, request))["type"] != "ok" and request["f"] == "dequeue":
+            time.sleep(0.2)
+        print(json.dumps(reply | {"id": request["id"]}), flush=True)
 
 
 def adds_kept(run):

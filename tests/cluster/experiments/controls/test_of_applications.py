@@ -61,7 +61,7 @@ def scenario(faults, checks, *, types=("set",), pods=1, by_variant=()):
         "worlds": ["proc"],
         "cluster": {"masters": 1, "workers": pods, "objects": [{"apiVersion": "v1", **each} for each in objects]},
         "steadyState": [f"pods app=db ready = {pods}"],
-        "workloads": [{"type": type, "timeout": "10s", "client": client} for type in types],
+        "workloads": [{"type": type, "timeout": "30s", "client": client} for type in types],
         "timeline": [
             {"await": f"operations ok >= {60 * len(types)}"},
             *faults,
