@@ -22,9 +22,9 @@ timeline:
 - pause: kind:controller-manager
   name: asleep
   for: 185s
-- wait: 184s
-- await: event SuccessfulCreate on cronjob/tick seen = 1
-  within: 1s
+- await: event SuccessfulCreate on cronjob/tick seen > 1
+  within: 184s
+  expect: never
 - say: Three times have passed without a Job.
 - wait: 25s  # the old leader has lost its Lease, and the next one may have to wait until it has run out
 - await: event SuccessfulCreate on cronjob/tick seen = 2

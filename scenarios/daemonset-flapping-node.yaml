@@ -23,9 +23,9 @@ timeline:
   repeat: 3
 - await: node worker-1 is NotReady
   within: 10s
-- wait: 20s
-- await: pods kube-system/app=log-agent count = 3
-  within: 10s
+- await: pods kube-system/app=log-agent count != 3
+  within: 20s
+  expect: never
 checks:
 - daemonset-coverage
 - one-incarnation

@@ -20,8 +20,9 @@ timeline:
 - await: pods app=web = 2 in west
   within: 5s
   expect: never
-- await: deployment web is rolled out
+- await: deployment web is not rolled out
   within: 1s
+  expect: never
 - say: The hub's Deployment looks healthy, and one of its two replicas has no power.
 - heal: outage
 - await: cluster east is Ready

@@ -21,10 +21,9 @@ timeline:
 - wait: 13s
 - await: event Starting on node/worker-0 seen >= 3
   within: 1s
-- await: all nodes are Ready
-  within: 20s
-- await: pods app=web ready = 6
-  within: 40s
+- await: pods app=web restarts > 0
+  within: 1s
+  expect: never
 checks:
 - one-incarnation
 - addresses-distinct

@@ -11,6 +11,7 @@ cluster:
   masters: 3
 workload:
   type: register
+  at: masters
   clients: 6
   rate: 20
   keys: 1

@@ -10,6 +10,7 @@ cluster:
   masters: 3
 workload:
   type: register
+  at: masters
   clients: 5
   rate: 10
   timeout: 600ms

@@ -11,6 +11,7 @@ cluster:
   masters: 3
 workload:
   type: register
+  at: masters
   clients: 5
   rate: 10
   timeout: 600ms

@@ -27,9 +27,9 @@ timeline:
 - heal: outage
 - await: store is writable
   within: 20s
-- await: all nodes are Ready
-  within: 30s
 - scale: {object: deployment/web, replicas: 8}
+  when: all nodes are Ready
+  within: 30s
 - await: pods app=web ready = 8
   within: 40s
 checks:

@@ -24,12 +24,13 @@ class Store:
         self.file, self.changes, self.reads = os.open("/data/log", os.O_RDWR | os.O_CREAT | os.O_APPEND), [], 0
         os.fsync(os.open("/data", os.O_RDONLY))
         for line in os.pread(self.file, 1 << 24, 0).splitlines():
-            for key, value in json.loads(line):
-                lists[key].append(value)
+            with suppress(ValueError):  # a power cut has torn this line
+                for key, value in json.loads(line):
+                    lists[key].append(value)
 
     def commit(self):
         if self.changes:
-            os.write(self.file, json.dumps(self.changes).encode() + b"\n")
+            os.write(self.file, b"\n%s\n" % json.dumps(self.changes).encode())
             os.fsync(self.file)
             self.changes.clear()
 

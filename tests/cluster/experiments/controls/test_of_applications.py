@@ -103,6 +103,7 @@ FAILING = {"syncs": BY_SYNCS, "bugs": BY_VARIANT, "replicas": ["replicas-agree"]
 
 
 @pytest.mark.soak
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_each_check_fails_in_nine_of_ten_seeds(tmp_path, name):
     _, said = play(tmp_path, EXPERIMENTS[name])
