@@ -10,6 +10,7 @@ cluster:
   masters: 3
 workload:
   type: watch
+  at: masters
   clients: 4
   rate: 20
   keys: 4

@@ -71,6 +71,7 @@ def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, seed: int) -
         assert (strike.proof, strike.error) == ("confirmed", ""), f"{strike.name} of {strike.place}"
     for judged in verdict.results:
         assert judged.finding.looked_at > 0, f"{judged.finding.check} saw nothing"
+    assert not [str(gap) for gap in verdict.gaps if gap.key in ("side-without-clients", "await-never-false")]
     assert_chains_reach_their_causes(run)
 
 

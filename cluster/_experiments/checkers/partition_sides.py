@@ -43,7 +43,7 @@ class Sides:
 
 
 def sides_of(run: Run, application: Application | None, *, judges_data: bool) -> Sides | None:
-    """Returns the sides of the partition that the clients covered best, or None if none concerns the subject. Without
+    """Returns the sides of the partition that the clients covered best, or None if none divides the subject. Without
     an `application`, that is the control plane."""
     cuts = [fault for fault in partitions(run) if fault.did("cut")]
     if not cuts:
@@ -89,11 +89,7 @@ def _of_control_plane(run: Run, cut: InjectedFault, operations: Sequence[Operati
             servers.update((host, machine))
     wanted = [side for side in cut.groups if not servers.isdisjoint(side)]
     if len(wanted) < 2:
-        # The servers stay together, so only a client on a machine that has lost them would notice the cut.
-        machines = set(run.meta.machines.values())
-        wanted = [side for side in cut.groups if side not in wanted and machines.issuperset(side)]
-        if not wanted or servers.isdisjoint(cut.targets) or run.meta.federation:
-            return None
+        return None
     sites = {_site(run, o) for o in clients}
     served = [side for side in cut.groups if any(machine_of(run, name) in sites for name in side)]
     return Sides(tuple(served), tuple(side for side in wanted if side not in served))
@@ -103,11 +99,7 @@ def _of_application(
     run: Run, cut: InjectedFault, operations: Sequence[Operation], application: Application, judges_data: bool
 ) -> Sides | None:
     end = fault_end(cut, run)
-    of_pod: dict[str, Names] = {}
-    for pod in application.members:
-        side = _side_with(cut, POD + pod.name) or _side_with(cut, pod.node)
-        if side and pod.since < end and pod.until > cut.since:
-            of_pod[pod.name] = side
+    of_pod = _sides_of_pods(cut, end, application)
     if len(set(of_pod.values())) < 2:
         return None
     clients = _one_of_each_site(operations)
@@ -123,6 +115,15 @@ def _of_application(
             found.add(side)
     unserved = (side for side in cut.groups if side in of_pod.values() and side not in found)
     return Sides(tuple(side for side in cut.groups if side in found), tuple(unserved))
+
+
+def _sides_of_pods(cut: InjectedFault, end: float, application: Application) -> dict[str, Names]:
+    found = {}
+    for pod in application.members:
+        side = _side_with(cut, POD + pod.name) or _side_with(cut, pod.node)
+        if side and pod.since < end and pod.until > cut.since:
+            found[pod.name] = side
+    return found
 
 
 def _side_of_client(run: Run, cut: InjectedFault, operation: Operation) -> Names | None:

@@ -125,13 +125,13 @@ def test_a_power_cut_of_the_only_pod_tests_syncs(tmp_path):
 
 
 @pytest.mark.soak
-def test_a_kill_tests_the_volumes_and_is_told_that_it_does_not_test_syncs(tmp_path):
+def test_a_kill_tests_the_volumes_and_says_that_it_does_not_test_syncs(tmp_path):
     screen, said = play(tmp_path, scenario([fault("kill")], ["set"]))
     assert said == {("set", "volume-syncs"): "ok", ("set", "volumes"): "violated"}
     assert "does not test syncs" in screen
 
 
-def test_a_power_cut_of_one_replica_holds_and_is_told_that_it_does_not_test_syncs(tmp_path):
+def test_a_power_cut_of_one_replica_holds_and_says_that_it_does_not_test_syncs(tmp_path):
     screen, said = play(tmp_path, scenario([fault("poweroff", "pod:db-1")], ["set", "replicas-agree"], pods=2))
     assert said == {("set", "volume-syncs"): "ok"}
     assert "does not test syncs" in screen
