@@ -106,18 +106,16 @@ def _line(sweep: Sweep, finding: CrashFinding, *, is_first: bool) -> str:
 
 
 def _success(sweep: Sweep) -> str:
-    checks = ", ".join(sweep.checks)
     if sweep.is_replay:
-        return f"pod {sweep.pod} recovered from the bundle's state, as judged by {checks}"
+        return f"pod {sweep.pod} recovered from the bundle's state, as judged by {', '.join(sweep.checks)}"
     states = counted(sweep.states, "state") + (" that ext4 can leave" if sweep.order == "ext4" else "")
-    inner = f", {sweep.in_recovery} of them from a cut in its recovery" if sweep.in_recovery else ""
-    pairs = f"{sweep.pairs_tried} of {counted(sweep.pairs, 'pair')} of call and file in {counted(sweep.calls, 'call')}"
-    written = f", and took a write and restarted on {sweep.written}" if sweep.written else ""
-    scope = f"{sweep.left_out} more gave a check too little to judge; together they" if sweep.left_out else "they"
-    return (
-        f"pod {sweep.pod} recovered from {states}{inner}, as judged by {checks}{written}; "
-        f"{scope} cover {pairs}, and " + _ENDINGS[sweep.ending] + _assumption(sweep)
-    )
+    pairs = f"{sweep.pairs_tried} of {counted(sweep.pairs, 'pair')} of call and file"
+    clauses = [f"pod {sweep.pod} recovered from {states}, which cover {pairs}"]
+    if 0 < sweep.written < sweep.states:
+        clauses.append(f"it was given a write on only {sweep.written}")
+    if sweep.left_out:
+        clauses.append(f"{sweep.left_out} more gave a check too little to judge")
+    return "; ".join([*clauses, _ENDINGS[sweep.ending]]) + _assumption(sweep)
 
 
 def _assumption(sweep: Sweep) -> str:

@@ -82,7 +82,7 @@ def play(folder, document, status):
 
 
 def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tmp_path):
-    verdict, sweep = play(tmp_path, scenario("header-first", order="ext4", states=24), 1)
+    verdict, sweep = play(tmp_path, scenario("header-first", order="ext4", states=16), 1)
     assert verdict["reason"].startswith("crash-states: after a power cut, pod default/db no longer starts")
     assert sweep.findings[0].ext4
     bundle = shutil.move(tmp_path / "run" / sweep.findings[0].bundle, tmp_path / "sent")
