@@ -91,7 +91,8 @@ def _of_consistency(scenario: Scenario, check: CheckSpec, demands: Demands) -> I
 
 def _claims_cap_from_outside(scenario: Scenario, run: Run) -> bool:
     """Returns whether a scenario demands answers during a partition, and has no client on any of its sides."""
-    if any(fault.targets for fault in partitions(run)) or any(side_of(run, o) for o in run.operations):
+    isolates = any(set(fault.groups[-1]) - set(fault.targets) for fault in partitions(run))  # that is about failover
+    if isolates or any(side_of(run, o) for o in run.operations):
         return False
     return any(each.check == "availability" and each.options.get("during") == "partition" for each in scenario.checks)
 

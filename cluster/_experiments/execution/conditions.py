@@ -601,7 +601,7 @@ class ConditionEvaluator:
             return bool(name)
         if c.predicate == "changed":
             before = self.before.get(("role", c.name))
-            if before and not name and c.name == "leader:store":
+            if not name and c.name == "leader:store":
                 return False  # the members themselves were asked, and none has taken over
             return None if before is None or not name else name != before
         wanted = await self.resolver.resolve_one(str(c.value))
