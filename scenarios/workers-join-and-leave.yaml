@@ -26,6 +26,8 @@ timeline:
   within: 5s
 - await: nodes count = 4
   within: 20s
+- await: pods app=web on worker-0 count = 0     # until then they still count as ready
+  within: 30s
 - await: pods app=web ready = 6
   within: 60s
 - await: daemonset kube-system/log-agent ready = 4

@@ -540,7 +540,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/controllers/cloud": "manager",
     "cluster/_experiments/execution": "answers container_logs federation injector membership pod_answers cluster_setup "
     "cluster_hosts conditions context cordons final_state followed_object host_names known_secrets observer register "
-    "runner timeline",
+    "runner timeline await_tracker",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
     "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine objects power process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",

@@ -91,6 +91,7 @@ def _of_control_plane(run: Run, cut: InjectedFault, operations: Sequence[Operati
     if len(wanted) < 2:
         return None
     sites = {_site(run, o) for o in clients}
+    sites.update(machine_of(run, event.watcher) for event in run.watches)  # a watcher may make no operation
     served = [side for side in cut.groups if any(machine_of(run, name) in sites for name in side)]
     return Sides(tuple(served), tuple(side for side in wanted if side not in served))
 

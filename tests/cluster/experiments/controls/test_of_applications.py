@@ -13,7 +13,7 @@ from cluster._world.proc.volumes.servers import unavailable
 from tests.proc.harness import Shell
 
 pytestmark = pytest.mark.proc
-PROGRAM = Path(__file__).with_name("small_server.py")
+PROGRAM = Path(__file__).parents[3] / "proc/volumes/small_server.py"
 BY_SYNCS = "lost-writes list-append set counter queue log unique-ids fencing-tokens own".split()
 BY_VARIANT = """linearizable rw-register bank lock-exclusive phantom-writes duplicated-writes monotonic-reads
     read-your-writes serializable-sessions staleness""".split()
