@@ -1,14 +1,16 @@
 """What a planted bug is. The bugs themselves are in `bugs/`, one file for each component.
 
-A bug replaces one function of the product by a faulty one while a scenario runs. The product has no hooks for this.
+A bug replaces one function of the product by a faulty one while a scenario runs.
+If a control can switch the mechanism off, the bug uses that switch.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal, Protocol, get_args
+from typing import Any, Literal, Protocol, get_args
 
+from cluster._world.sim import SimWorld
 from tests.store.raft.bugs import Patch
 
 Component = Literal["store", "apiserver", "controllers", "scheduler", "kubelet", "proxy", "federation"]
@@ -50,3 +52,14 @@ def register(component: Component, bugs: dict[str, Bug]) -> Register:
         return add
 
     return planted
+
+
+def switch_off(patch: Patch, mechanism: str) -> None:
+    """Lets every simulated world begin without this mechanism."""
+    right = SimWorld.__init__
+
+    def init(world: SimWorld, *args: Any, **options: Any) -> None:
+        right(world, *args, **options)
+        world.network.disabled.add(mechanism)
+
+    patch.setattr(SimWorld, "__init__", init)

@@ -34,16 +34,19 @@ def restored_replicas(case: Case) -> bool:
 
 
 def changed_copies(case: Case) -> bool:
+    """Only copies count that were in place when the timeline began. The control would keep others from starting."""
+
     def specs_at(time: float) -> dict[object, object]:
         state, kinds = state_at(case.run, time), case.options["kinds"]
         return {
             (member, kind, key): (manifest.get("spec"), manifest.get("data"))
             for member in state.joined
             for (kind, key), (_, manifest) in state.works(member).items()
-            if not kinds or kind in kinds
+            if (not kinds or kind in kinds) and key in state.members[member].by_kind(kind)
         }
 
-    return specs_at(case.began) != specs_at(case.run.meta.seconds)
+    last = specs_at(case.run.meta.seconds)
+    return any(last.get(copy) != spec for copy, spec in specs_at(case.began).items())
 
 
 def hub_returned(case: Case) -> bool:

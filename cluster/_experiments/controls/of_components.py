@@ -110,7 +110,7 @@ _ROWS = (
     _Row("watch-tells-all", _RESUMPTION, seen.resumed_a_watch, "no client had to resume its watch"),
     _Row("observer-never-goes-back", _RESUMPTION, seen.resumed_a_watch, "no client had to resume its watch"),
     _Row("cluster-failover", _EVICTION, hub.evicted, "the hub evicted nothing", decides=True),
-    _Row("clusters-converge", _EXECUTION, hub.changed_copies, "the hub had nothing to change in its members"),
+    _Row("clusters-converge", _EXECUTION, hub.changed_copies, "the hub changed no copy of the steady state"),
     _Row("hub-loss-harmless", _AUTONOMY, hub.hub_returned, f"the hub did not return {_EARLY}", decides=True),
     _Row("runs-once", _FAILOVER, hub.could_run_twice, "no workload that could move was cut off", decides=True),
     _Row("replicas-over-clusters", _EVICTION, hub.restored_replicas, _NO_BOUND, decides=True),

@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from copy import copy
-from dataclasses import replace
 from typing import Any
 
-from cluster._base.backoff import Backoff
-from nodes._kubelet import podstate, podworker, prober, probes
-from nodes._kubelet.observed_state import ContainerFacts, Instant, PodFacts
+from nodes._kubelet import podworker
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.probes import Health
 from nodes._kubelet.status_manager import StatusManager
 from nodes._network.ipam import Pool
 from tests.store.raft.bugs import Patch
-from tests.zoo.bug import Bug, register
+from tests.zoo.bug import Bug, register, switch_off
 
 BUGS: dict[str, Bug] = {}
 planted = register("kubelet", BUGS)
@@ -30,14 +25,7 @@ Object = dict[str, Any]
     check="deleted-pods-end",
 )
 def deletion_not_heeded(patch: Patch) -> None:
-    right = podstate.is_ending
-
-    def ending(pod: Object, facts: PodFacts, now: Instant) -> bool:
-        meta_ = {k: v for k, v in pod["metadata"].items() if k != "deletionTimestamp"}
-        return right({**pod, "metadata": meta_}, facts, now)
-
-    patch.setattr(podstate, "is_ending", ending)
-    patch.setattr(podworker, "is_ending", ending)
+    switch_off(patch, "pod-termination")
 
 
 @planted(
@@ -79,7 +67,7 @@ def removal_not_heeded(patch: Patch) -> None:
     check="one-incarnation",
 )
 def restart_forgets_containers(patch: Patch) -> None:
-    patch.setattr(PodManager, "adopt", lambda pods, containers: None)
+    switch_off(patch, "container-adoption")
 
 
 @planted(
@@ -102,12 +90,7 @@ def address_given_twice(patch: Patch) -> None:
     check="ready-after-probe",
 )
 def ready_before_its_probe(patch: Patch) -> None:
-    right = probes.health
-
-    def health(specs: Any, outcomes: Mapping[Any, bool | None]) -> Health:
-        return replace(right(specs, outcomes), ready=outcomes.get("readiness") is not False)
-
-    patch.setattr(prober, "health", health)
+    switch_off(patch, "readiness-probes")
 
 
 @planted(
@@ -118,10 +101,7 @@ def ready_before_its_probe(patch: Patch) -> None:
     check="restart-policy",
 )
 def restart_policy_ignored(patch: Patch) -> None:
-    def always(facts: ContainerFacts, policy: str) -> bool:
-        return True
-
-    patch.setattr(podstate, "_has_to_run", always)
+    switch_off(patch, "restart-policy")
 
 
 @planted(
@@ -132,11 +112,7 @@ def restart_policy_ignored(patch: Patch) -> None:
     check="crash-backoff",
 )
 def no_crash_backoff(patch: Patch) -> None:
-    class NoDelay(Backoff):
-        def delay(self, failures: int) -> float:
-            return 0.0
-
-    patch.setattr(podstate, "Backoff", NoDelay)
+    switch_off(patch, "crash-backoff")
 
 
 @planted(
