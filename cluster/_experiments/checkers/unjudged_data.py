@@ -26,7 +26,7 @@ def unjudged_data(run: Run, applications: Sequence[Application], checks: Sequenc
             gaps.setdefault("stale-reads-unjudged", []).append(workload)
     for sweep in sweeps_in(run.finals):
         if not sweep.sees_losses:
-            gaps.setdefault("losses-unjudged", []).extend(sweep.workloads)
+            gaps.setdefault("losses-unjudged", []).extend(sweep.may_lose or sweep.workloads)
     return (gap(key, workloads=", ".join(workloads)) for key, workloads in gaps.items())
 
 

@@ -97,7 +97,7 @@ class Plan:
     def after_acknowledgements(self, times: Sequence[float]) -> list[int]:
         """Returns a few calls that were the last before one of these sorted times, at which a missing sync shows.
 
-        The program may be at its next write when a client gets an answer. So the moments are told apart by the first
+        The program may be at its next write when a client gets an answer. So the moments are grouped by the first
         call since the last sync, and the most frequent kinds get one turn each."""
         points: dict[Pair | None, list[int]] = {}
         unsynced: Pair | None = None
