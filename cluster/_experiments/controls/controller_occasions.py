@@ -19,7 +19,7 @@ from cluster._experiments.checkers.lost_hosts import timing_of
 from cluster._experiments.checkers.object_checks import Object, journal_events, observer_events
 from cluster._experiments.checkers.registry import judge_history
 from cluster._experiments.controls.lost_pods import LostPods, is_daemon, timeline_start
-from cluster._experiments.history.run import ObjectEvent, Run
+from cluster._experiments.history.run import InjectedFault, ObjectEvent, Run
 from cluster._experiments.scenario.model import CheckSpec
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.core.volume_views import claims_of, uses_claim
@@ -112,17 +112,19 @@ def eviction_waited(run: Run, check: CheckSpec) -> bool:
     first_ready = {meta.uid_of(event.object): event.time for event in reversed(list(ready))}
     for fault in run.strikes:
         evicted = [pod for pod in lost.pods if any(pod.name == each.pod for each in fault.evictions)]
-        for new in lost.pods:
-            time = first_ready.get(meta.uid_of(new.object), math.inf)
-            if new.since <= fault.since:
-                continue
+        for new in (pod for pod in lost.pods if pod.since > fault.since):
             replicas = [pod for pod in evicted if pod.group == new.group and pod.since <= fault.since]
-            begun = {pod.node for pod in replicas if lost.is_deleted(pod, time)}
-            waiting = {pod.node for pod in replicas if not lost.is_deleted(pod, time)}
-            # A drain takes one node after the other, also without a budget.
-            if begun & waiting or (begun and waiting and not fault.did("cordoned")):
+            if _is_half_done(fault, replicas, first_ready.get(meta.uid_of(new.object), math.inf), lost):
                 return True
     return False
+
+
+def _is_half_done(fault: InjectedFault, pods: list[SeenPod], time: float, lost: LostPods) -> bool:
+    begun = {pod.node for pod in pods if lost.is_deleted(pod, time)}
+    waiting = {pod.node for pod in pods if not lost.is_deleted(pod, time)}
+    if fault.did("cordoned"):  # a drain takes one node after the other, also without a budget
+        return bool(begun & waiting)
+    return bool(begun and waiting)
 
 
 # ── nodes and leaders ────────────────────────────────────────────────────────────────────────────────────────

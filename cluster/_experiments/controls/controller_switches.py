@@ -8,7 +8,7 @@ from cluster._experiments.controls.control import switching_off
 
 MANAGER = switching_off("controller-manager", "without a controller manager", "how controllers react")
 CREATION = switching_off("pod-creation", "when controllers create no pods", "that missing pods are created")
-TAKEOVER = switching_off("lease-takeover", "when nobody takes over a Lease", "the failover of leaders")
+TAKEOVER = switching_off("lease-takeover", "when no candidate takes over a Lease", "the failover of leaders")
 STANDBY = replace(
     switching_off("standby", "when an old leader works without its Lease", "that it stands by"), decides=False
 )
