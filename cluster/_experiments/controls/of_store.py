@@ -26,7 +26,7 @@ LEADER_STATE = switching_off("leader-state", "when a new leader begins without d
 RESTART = replace(LEADER_STATE, tests="a restart of the store, but not its syncs")
 CATCHING_UP = switching_off("catching-up", "when members never get the writes that they missed", "catching up")
 TOLERANCE = switching_off("fault-tolerance", "when the store needs all its members to answer", "the loss of a member")
-RESUMPTION = switching_off("watch-resumption", "when a broken watch starts over", "the resumption of watches")
+RESUMPTION = switching_off("store-watch-resumption", "when a broken watch starts over", "the resumption of watches")
 
 Choice = Callable[[Scenario, CheckSpec, Demands], Iterator[Control]]
 

@@ -11,7 +11,7 @@ MECHANISMS: dict[str, str] = {
     "leader-state": "A new leader of the store begins with an empty state.",
     "catching-up": "A member of the store never gets the writes that it has missed.",
     "fault-tolerance": "A member of the store does not answer while it misses another.",
-    "watch-resumption": "A client's broken watch of the store begins again at its first revision.",
+    "store-watch-resumption": "A client's broken watch of the store begins again at its first revision.",
     # controllers and Leases
     "controller-manager": "The controller manager keeps its Lease, and does nothing else.",
     "endpointslice-controller": "EndpointSlices stay as they are.",

@@ -75,7 +75,7 @@ async def _watch(client: WorkloadClient, store: Store, group: asyncio.TaskGroup)
                 # The events of the compacted revision itself can still be watched.
                 revision = client.shared[client.name] = max(revision, int(error.details.get("compacted", 0)) - 1)
                 _log_mode(client, revision, "lost")
-            elif client.rpc.host.is_disabled("watch-resumption"):
+            elif client.rpc.host.is_disabled("store-watch-resumption"):
                 revision = first
             await asyncio.sleep(RETRY_DELAY)
 

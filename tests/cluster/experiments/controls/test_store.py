@@ -84,7 +84,7 @@ EXPERIMENTS = {
     ),
     "watches": (
         experiment("watch", lasting("kill: members", 1), "watch-order, watch-complete, lost-writes"),
-        {"watch-resumption": ["watch-order"], "leader-state": ["watch-complete", "lost-writes"]},
+        {"store-watch-resumption": ["watch-order"], "leader-state": ["watch-complete", "lost-writes"]},
     ),
     "eventual": (
         experiment(AT_MASTERS, CUT, f"converged, {ANSWERS}", "eventual"),
