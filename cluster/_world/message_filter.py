@@ -30,7 +30,7 @@ class MessageFilter(NamedTuple):
         return self.has_host(host) and _matches(peer, self.peers)
 
     def has_record(self, record: Record) -> bool:
-        """For a record of a chosen host. The kind of a note is its event, and a note has no peer."""
+        """The record must be of a chosen host. The kind of a note is its event, and a note has no peer."""
         if record[4] in (SEND, DELIVER, DROP):
             return _matches(record[5], self.kinds) and _matches(record[6], self.peers)
         return not self.peers and _matches(record[4], self.kinds)

@@ -19,7 +19,7 @@ from cluster._world.proc.layout import Layout
 SHOWN = 50
 LONGEST_BODY = 20_000
 IDLE = 3.0
-"""Seconds without a question after which the capture ends. A page asks each second."""
+"""The capture ends after this many seconds without a question. A page asks each second."""
 
 
 class LinkMessages:

@@ -33,7 +33,7 @@ Tables = dict[str, dict[str, Sequence[int]]]
 BodyOf = Callable[[str, int], str]
 """Returns the masked body of a message by its sender and id."""
 MAX_BODIES = 48 << 20
-"""Characters of all different bodies in a page, before it is compressed."""
+"""The different bodies in a page have at most this many characters, before it is compressed."""
 _NO_ROOM = "(body left out: the page is full; choose a later time with --around)"
 _SUMMARY_COLUMNS = tuple(f"raft{at}" for at in range(max(map(len, SUMMARY_FIELDS.values()))))
 MAX_TEXT_LENGTH = 120

@@ -22,7 +22,7 @@ from cluster._world.decisions.words import sentence
 
 _TAINTS_OF_LOSS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 MAX_ALIKE = 3
-"""Of many pods or hosts in the same situation, so many are followed."""
+"""A chain follows at most this many pods or hosts that are in the same situation."""
 
 
 class Causes:
@@ -73,7 +73,7 @@ class Causes:
         if implied := self._implied(write):
             return Link(write, step, partial(self.written, implied))
         if component_of(change.writer) == "controller-manager" and (links := self._lost_node(write)):
-            return Link(write, step, lambda: links)
+            return Link(write, replace(step, text=f"{text}; its reason is inferred, and not recorded"), lambda: links)
         if component_of(change.writer) == "apiserver" and "created" in change.aspects:
             return Link(write, step, origin="start", clause=f"{step.host} {text}")
         return Link(write, replace(step, text=f"{text}; the record has no reason for it"), origin="end of record")

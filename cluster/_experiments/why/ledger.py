@@ -61,7 +61,7 @@ class Ledger:
 
     def __init__(self, writes: Iterable[Write], place_of: Callable[[Write], str]) -> None:
         self.room_for: dict[Write, Write] = {}
-        """For the creation of a pod, the loss of another one or the scaling of its owner."""
+        """Maps the creation of a pod to the loss of another one, or to the scaling of its owner."""
         self._place_of = place_of
         self._accounts: dict[str, _Account] = {}
         self._counted_in: dict[str, _Account] = {}

@@ -18,7 +18,7 @@ _time = itemgetter(0)
 
 
 def evidence_of_run(run: Run) -> Evidence:
-    """Of a federation, pass the run of one cluster (`history.members.of_cluster`)."""
+    """For a federation, pass the run of one cluster (`history.members.of_cluster`)."""
     notes = notes_of(JOURNAL_SPOOLING.select(run.records, REASONS))
     now = max(run.meta.seconds, notes[-1][0] if notes else 0.0)
     meta, faults = run.meta, faults_of(run.strikes)

@@ -110,7 +110,7 @@ class Decision(NamedTuple):
     because: tuple[Trigger, ...] = ()
     waits: bool = False
     revision: int = 0
-    """That of the write which has carried it out. It is 0 without a write, and -1 if the write's answer was lost."""
+    """It is the revision of the decision's write, or 0 without a write, or -1 if the write's answer was lost."""
 
 
 def subject_of(kind: str, obj: Mapping[str, Any]) -> str:

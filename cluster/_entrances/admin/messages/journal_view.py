@@ -21,9 +21,9 @@ from cluster._world.proc.supervisor.os_process import many_files
 from cluster._world.raft_summary import Summaries
 
 POLL = 0.2
-"""Seconds between two looks for new records."""
+"""The view looks for new records at this interval, in seconds."""
 _CHUNK = 1 << 14
-"""Bytes that are decoded at once, for each of possibly thousands of hosts."""
+"""This many bytes are decoded at once, for each of possibly thousands of hosts."""
 _TIME = itemgetter(0)
 
 

@@ -10,7 +10,7 @@ from cluster._world.journal_text import format_record, timestamp
 from cluster._world.message_filter import MessageFilter
 
 WIDTH = 1000
-"""Characters of a body, unless the user asks for all."""
+"""A body is cut after this many characters, unless the user asks for all."""
 BodyOf = Callable[[str, int], str]
 """Returns the masked body of a message by its sender and id, or why it is left out, or ""."""
 

@@ -16,7 +16,7 @@ from cluster._world.message_filter import MessageFilter
 
 MAX_BYTES = 256 << 20
 _OVERHEAD = 250
-"""Bytes that Python needs to keep one more body."""
+"""Python needs this many bytes to keep one more body."""
 NOT_KEPT = "(body left out: it is from before the chosen time, or the chosen messages are too many)"
 
 

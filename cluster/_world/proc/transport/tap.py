@@ -14,9 +14,9 @@ from cluster._base.framing import encode_frame
 from cluster._world.message_filter import MessageFilter
 
 MAX_BACKLOG = 4 << 20
-"""Bytes that a process keeps for a reader that lags."""
+"""A process keeps this many bytes for a reader that lags."""
 RETRY = 0.005
-"""Seconds between two attempts to pass on a backlog."""
+"""A process tries to pass on its backlog at this interval, in seconds."""
 
 
 class Tap:
