@@ -77,7 +77,8 @@ cluster:
   dns: false
   journal: events
   objects:
-  - {pod("a", metadata=WEB)}
+  # Its probe delays the steady state until the proxies know b.
+  - {pod("a", container="readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 1}", metadata=WEB)}
   - {pod("b", metadata=WEB)}
   - {pod("held", metadata="finalizers: [example.com/hold]")}
   - {{apiVersion: v1, kind: Service, metadata: {{name: web}}, spec: {{selector: {{app: web}}, ports: [{{port: 80}}]}}}}
