@@ -136,7 +136,7 @@ def judge(
             green, verdict = verdict, judging.unfinished(verdict)
             _record(run, verdict, place, report=False)  # in case this process is killed
             play = partial(_play_control, controls, scenario, run.meta, place, report)
-            verdict = judging.with_controls(green, judging.ControlJudge(scenario, run, green, play).results())
+            verdict = judging.controlled(scenario, run, green, play)
     finally:
         _record(run, verdict, place, report=report)
         if place is not None and run.meta.has_secrets:

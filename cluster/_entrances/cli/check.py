@@ -301,7 +301,7 @@ def _print_run(run: Run, verdict: Verdict, folder: Path, missing: Sequence[str],
     if verdict.outcome != "holds" or chosen["details"] or chosen["output"]:
         return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
     print(brief(run, verdict, folder / REPORT if (folder / REPORT).exists() else folder))
-    for line in control_lines(verdict.controls, reasons=False):
+    for line in control_lines(verdict, details=False):
         print(printable(line))
     return verdict.status
 
@@ -323,7 +323,7 @@ def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequen
         print(f"runtime {runtime_text(verdict)}")
     for sentence in verdict.caveats:
         print(printable(f"not real: {sentence}"))
-    for line in (*explanation, *map(printable, control_lines(verdict.controls))):
+    for line in (*explanation, *map(printable, control_lines(verdict))):
         print(line)
     if verdict.risk:
         print(at_risk(verdict.risk))

@@ -283,15 +283,13 @@ class RunPrinter:
         self._say(printable(f"control run: {control.condition} (seed {seed})"))
 
     def end_controls(self, verdict: Verdict) -> None:
-        if not verdict.controls:
+        if not verdict.controls and not verdict.unused:
             why = "no check needs one" if verdict.outcome == "holds" else "they follow only a run that holds"
             self._say(f"controls: none was run, because {why}")
             return
         self._say("controls:")
-        for line in control_lines(verdict.controls, reasons=self.details):
+        for line in control_lines(verdict, details=self.details):
             self._say(f"  {printable(line)}")
-        if any(result.outcome == "uncontrolled" for result in verdict.controls):
-            self._say("  You can name a broken variant as a control (docs/reference/controls.md).")
 
     def _say(self, text: str) -> None:
         if not self.quiet:

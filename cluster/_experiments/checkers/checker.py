@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
-from cluster._experiments.checkers.controlled import ControlResult
+from cluster._experiments.checkers.controlled import ControlResult, UnusedMechanism
 from cluster._experiments.checkers.gaps import Gap
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
@@ -230,6 +230,8 @@ class Verdict:
     """What `untested` says in words, as values with keys. The most important one is first."""
     controls: tuple[ControlResult, ...] = ()
     """What the control runs have shown, if there were any. If a check has held on all, "control" is `missing`."""
+    unused: tuple[UnusedMechanism, ...] = ()
+    """The mechanisms that got no control, because they had no work. The most relevant one is first."""
 
     @property
     def could_not_start(self) -> bool:

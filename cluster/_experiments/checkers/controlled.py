@@ -31,3 +31,14 @@ class ControlResult:
     outcome: ControlOutcome
     runs: tuple[ControlRun, ...] = ()
     reason: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class UnusedMechanism:
+    """A mechanism that a run's faults or checks suggest, and that had no work in it.
+
+    Its words complete the sentence "This experiment does not test `name` (`reason`)"."""
+
+    key: str
+    name: str
+    reason: str

@@ -6,7 +6,7 @@ from functools import partial
 
 from cluster._experiments.controls import of_applications, of_components, of_controllers, of_store
 from cluster._experiments.controls.claims import Claim
-from cluster._experiments.controls.control import Control
+from cluster._experiments.controls.control import AWAIT, Control
 from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.model import Scenario, Variant
 from cluster._experiments.scenario.variants import applied
@@ -24,12 +24,15 @@ def control_of_variant(variant: Variant) -> Control:
     return Control(f"variant-{name}", f"with the variant {name}", f"what {name} breaks", partial(applied, variant))
 
 
-def why_none(claim: Claim) -> str:
+def why_none(claim: Claim, scenario: Scenario, run: Run) -> str:
     """Returns the end of the sentence "It had no control, because"."""
     name = claim.check.check
     if name in of_components.NO_OCCASION:
         return of_components.NO_OCCASION[name]
-    if claim.finding.about == "application":
-        return "Capstan cannot switch off a part of your program; name a broken variant under `controls`"
+    if name in (AWAIT, "steady-state"):
+        return "it needed no reaction that Capstan can switch off"
+    if claim.finding.about == "application" and run.meta.runtime:
+        advice = "" if scenario.controls else " (name a broken variant under `controls`)"
+        return f"Capstan cannot switch off a part of your program{advice}"
     stated = (table.NO_CONTROL[name] for table in TABLES if name in table.NO_CONTROL)
-    return next(stated, "nothing in this run calls on a mechanism that Capstan can switch off")
+    return next(stated, "in this run it relied on nothing that Capstan can switch off")

@@ -6,14 +6,17 @@ from dataclasses import replace
 
 from cluster._experiments.controls.control import switching_off
 
-MANAGER = switching_off("controller-manager", "without a controller manager", "how controllers react")
+MANAGER = switching_off("controller-manager", "without a controller manager", "that a lost node is noticed")
+POD_STATUS = replace(MANAGER, tests="that the loss of a pod is noticed")
+JOB_STATUS = replace(MANAGER, tests="that a Job comes to its end")
+SERVICE_FAILOVER = replace(MANAGER, tests="the failover of a Service")
 CREATION = switching_off("pod-creation", "when controllers create no pods", "that missing pods are created")
 TAKEOVER = switching_off("lease-takeover", "when no candidate takes over a Lease", "the failover of leaders")
 STANDBY = replace(
     switching_off("standby", "when an old leader works without its Lease", "that it stands by"), decides=False
 )
 """It shows only if the old leader wins a race, which a right experiment cannot ensure."""
-ENDPOINTS = switching_off("endpointslice-controller", "when endpoints never change", "the failover of a Service")
+ENDPOINTS = switching_off("endpointslice-controller", "when endpoints never change", "that a Service follows its pods")
 GRACE = switching_off("node-grace", "when one missed heartbeat marks a node", "the grace period")
 TOLERATIONS = switching_off("toleration-time", "when taints evict every pod at once", "tolerations")
 COUNT = switching_off("replica-count", "when ReplicaSets miscount missing pods", "their counting")

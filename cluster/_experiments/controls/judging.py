@@ -11,8 +11,9 @@ from cluster._experiments.checkers.controlled import ControlResult, ControlRun
 from cluster._experiments.controls.choice import control_of_variant, controls_of, why_none
 from cluster._experiments.controls.claims import Claim, claims
 from cluster._experiments.controls.control import Control
+from cluster._experiments.controls.unused import unused_mechanisms
 from cluster._experiments.history.run import Run
-from cluster._experiments.report.controls import predicate
+from cluster._experiments.report.controls import predicates
 from cluster._experiments.scenario.model import Scenario
 
 SIMULATED_SEEDS = 3
@@ -28,13 +29,19 @@ def unfinished(verdict: Verdict) -> Verdict:
     return _unknown(verdict, "the checks have held, but the control runs did not finish")
 
 
+def controlled(scenario: Scenario, run: Run, green: Verdict, play: Play) -> Verdict:
+    """Plays the controls of a green run, and returns its final verdict."""
+    verdict = with_controls(green, ControlJudge(scenario, run, green, play).results())
+    return replace(verdict, unused=unused_mechanisms(scenario, run, verdict))
+
+
 def with_controls(verdict: Verdict, results: Sequence[ControlResult]) -> Verdict:
     verdict = replace(verdict, controls=tuple(results))
     untested = [result for result in results if result.outcome == "untested"]
     if not untested:
         return verdict
     more = f"; and {len(untested) - 1} more" if untested[1:] else ""
-    return _unknown(verdict, f"{untested[0].check}: it {predicate(untested[0])}{more}")
+    return _unknown(verdict, f"{untested[0].check}: it {next(predicates(untested[0]))}{more}")
 
 
 def with_controls_of(recorded: Verdict | None, verdict: Verdict) -> Verdict:
@@ -43,7 +50,7 @@ def with_controls_of(recorded: Verdict | None, verdict: Verdict) -> Verdict:
         return verdict
     if recorded.missing == "control" and not recorded.controls:
         return unfinished(verdict)
-    return with_controls(verdict, recorded.controls)
+    return with_controls(replace(verdict, unused=recorded.unused), recorded.controls)
 
 
 def _unknown(verdict: Verdict, reason: str) -> Verdict:
@@ -78,7 +85,7 @@ class ControlJudge:
             return ControlResult(claim.name, "tested", runs)
         said = {run.said for control, run in zip(controls, runs, strict=True) if control.decides}
         if not said:
-            return ControlResult(claim.name, "uncontrolled", runs, why_none(claim))
+            return ControlResult(claim.name, "uncontrolled", runs, why_none(claim, self._scenario, self._run))
         return ControlResult(claim.name, "untested" if said == {"ok"} else "undecided", runs)
 
     def _is_meant_for(self, variant: Control, claim: Claim) -> bool:

@@ -56,13 +56,16 @@ class LostPods:
                 return [pod for pod in beside if labels.items() <= meta.labels_of(pod.object).items()]
         return []
 
+    def created(self, pod: SeenPod) -> float:
+        return self._created[meta.uid_of(pod.object)]
+
     def at_start(self, pods: Iterable[SeenPod]) -> list[SeenPod]:
         start = timeline_start(self._run)
-        return [pod for pod in pods if self._created[meta.uid_of(pod.object)] <= start < pod.until]
+        return [pod for pod in pods if self.created(pod) <= start < pod.until]
 
     def is_new(self, pod: SeenPod, time: float) -> bool:
         """Returns whether a controller has created it between the timeline's start and this time."""
-        return bool(pod.owners) and timeline_start(self._run) < self._created[meta.uid_of(pod.object)] <= time
+        return bool(pod.owners) and timeline_start(self._run) < self.created(pod) <= time
 
     def is_deleted(self, pod: SeenPod, time: float) -> bool:
         uid = meta.uid_of(pod.object)

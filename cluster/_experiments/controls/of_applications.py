@@ -79,7 +79,7 @@ def controls(scenario: Scenario, check: CheckSpec, finding: Finding, run: Run) -
         return _of_crash_states(run)
     workload = check.options.get("workload")
     application = without_addons(application_of(run, [workload] if workload else ()))
-    ends = _ends_of_pods_with_volumes(run, application)
+    ends = ends_of_pods_with_volumes(run, application)
     if not ends:
         return ()
     sees_every_loss = check.check in _OF_LOSSES and not check.options.get("atMost")
@@ -88,7 +88,7 @@ def controls(scenario: Scenario, check: CheckSpec, finding: Finding, run: Run) -
     found = [replace(SYNCS, decides=False)]
     if kills := _able_to_wipe(ends):
         # All checks share this run, so it wipes the pods of every workload.
-        everywhere = _able_to_wipe(_ends_of_pods_with_volumes(run, without_addons(application_of(run))))
+        everywhere = _able_to_wipe(ends_of_pods_with_volumes(run, without_addons(application_of(run))))
         decides = sees_every_loss and _ended_all(run, application, kills)
         found.append(replace(_losing_volumes(everywhere), decides=decides))
     return found
@@ -100,7 +100,7 @@ def _of_crash_states(run: Run) -> list[Control]:
     return [replace(SYNCS, decides=any(sweep.sees_losses for sweep in sweeps))] if sweeps else []
 
 
-def _ends_of_pods_with_volumes(run: Run, application: Application) -> list[InjectedFault]:
+def ends_of_pods_with_volumes(run: Run, application: Application) -> list[InjectedFault]:
     """A fault that wipes the volumes itself claims nothing about them."""
     keeping = {pod.name for pod in application.members if has_volume(pod)}
     ends = (fault for fault in run.strikes if fault.did(*_ENDING) and not fault.did("wiped"))

@@ -11,7 +11,7 @@ from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.kubernetes.leader_leases import LEASES
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
 from cluster._experiments.controls.control import Control
-from cluster._experiments.controls.controller_switches import CREATION, MANAGER, TAKEOVER
+from cluster._experiments.controls.controller_switches import CREATION, JOB_STATUS, MANAGER, POD_STATUS, TAKEOVER
 from cluster._experiments.controls.lost_pods import LostPods, is_daemon, timeline_start
 from cluster._experiments.history.run import AskedCondition, Run
 from cluster._kubernetes.api import meta
@@ -32,14 +32,14 @@ def control_of(asked: AskedCondition, time: float, run: Run) -> Control | None:
     if asked.subject in ("node", "nodes"):
         return MANAGER if _needs_marking(asked, time, run) else None
     if asked.subject == "job":
-        return MANAGER if asked.predicate in ("is complete", "is failed") and not asked.negated else None
+        return JOB_STATUS if asked.predicate in ("is complete", "is failed") and not asked.negated else None
     if asked.subject not in ("pod", "pods", *_BY_STATUS):
         return None
     lost = LostPods(run)
     pods = [pod for pod in lost.of(asked.subject, asked.name) if asked.where in ("", pod.node)]
     if _needs_new_pods(asked, time, pods, lost):
         return CREATION
-    return MANAGER if _needs_withdrawal(asked, time, lost.at_start(pods), lost) else None
+    return POD_STATUS if _needs_withdrawal(asked, time, lost.at_start(pods), lost) else None
 
 
 def _needs_takeover(asked: AskedCondition, time: float, run: Run) -> bool:

@@ -59,7 +59,7 @@ NO_CONTROL: Mapping[str, str] = {
 
 
 def controls(scenario: Scenario, check: CheckSpec, finding: Finding, run: Run) -> Sequence[Control]:
-    if check.check not in CONTROLS or not _has_own_controllers(scenario, run):
+    if check.check not in CONTROLS or not has_own_controllers(scenario, run):
         return ()
     if check.check == AWAIT:
         return _of_await(scenario, check, run)
@@ -72,7 +72,7 @@ def controls(scenario: Scenario, check: CheckSpec, finding: Finding, run: Run) -
     return [control for control, is_due in _ON_OCCASION[check.check].items() if is_due(run, check)]
 
 
-def _has_own_controllers(scenario: Scenario, run: Run) -> bool:
+def has_own_controllers(scenario: Scenario, run: Run) -> bool:
     """Other programs have no switches, and in a federation the hub decides where pods are made."""
     others = (*scenario.shape.replace, *run.meta.programs)
     is_replaced = any(name.startswith(("controller-manager", "scheduler")) for name in others)
@@ -104,7 +104,7 @@ def _has_pods_of_timeline(asked: AskedCondition, run: Run) -> bool:
 def _of_steady_state(scenario: Scenario, time: float, run: Run) -> list[Control]:
     """Without a manager, every status stays as it was in the steady state."""
     conditions = (as_asked(each) for each in scenario.steady.conditions if not each.query)
-    return [control for control in _of_conditions(conditions, time, run) if control != off.MANAGER]
+    return [control for control in _of_conditions(conditions, time, run) if control.key != off.MANAGER.key]
 
 
 def _of_failover(check: CheckSpec) -> Sequence[Control]:
@@ -127,7 +127,7 @@ def _of_service(service: str, check: CheckSpec, run: Run) -> Iterator[Control]:
         if has_survivor or not check.options.get("within"):  # one pod that answers ends every silence
             return
     if away:
-        yield off.MANAGER
+        yield off.SERVICE_FAILOVER
     if deleted:
         yield off.ENDPOINTS  # without a manager there would be no rollout
 

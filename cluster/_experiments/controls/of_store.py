@@ -19,11 +19,11 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.model import CheckSpec, Condition, Scenario
 
 SYNCS = switching_off("syncs", "when disks ignore syncs", "syncs")
-READ_QUORUM = switching_off("read-quorum", "when a member without a quorum answers reads", "the quorum of reads")
-QUORUMS = switching_off("quorums", "when a member without a quorum serves its clients", "quorums")
+READ_QUORUM = switching_off("read-quorum", "when a member without a quorum answers reads", "linearizable reads")
+QUORUMS = switching_off("quorums", "when a member without a quorum serves its clients", "that a minority refuses")
 ELECTIONS = switching_off("elections", "when the store elects no new leader", "the store's elections")
 LEADER_STATE = switching_off("leader-state", "when a new leader begins without data", "a change of the store's leader")
-RESTART = replace(LEADER_STATE, tests="a restart of the store, but not its syncs")
+RESTART = replace(LEADER_STATE, tests="a restart of the store")
 CATCHING_UP = switching_off("catching-up", "when members never get the writes that they missed", "catching up")
 TOLERANCE = switching_off("fault-tolerance", "when the store needs all its members to answer", "the loss of a member")
 RESUMPTION = switching_off("store-watch-resumption", "when a broken watch starts over", "the resumption of watches")
@@ -32,15 +32,18 @@ Choice = Callable[[Scenario, CheckSpec, Demands], Iterator[Control]]
 
 
 def controls(scenario: Scenario, check: CheckSpec, finding: Finding, run: Run) -> Sequence[Control]:
-    if check.check not in _CHOICES or finding.about == "application":
+    if check.check not in _CHOICES or finding.about == "application" or not has_own_store(scenario, run):
         return ()
-    if run.meta.engine not in ("raft", "eventual") or scenario.shape.replace or run.members:
-        return ()  # etcd, raftos and a student's code have no switches, and a federation has several stores
     choose, possible = _CHOICES[check.check]
     keys, demands = {control.key for control in possible}, Demands(run)
     if len(demands.members) == 1:
         keys.discard(ELECTIONS.key)  # it needs no vote
     return [control for control in choose(scenario, check, demands) if control.key in keys]
+
+
+def has_own_store(scenario: Scenario, run: Run) -> bool:
+    """etcd, raftos and a student's code have no switches, and a federation has several stores."""
+    return run.meta.engine in ("raft", "eventual") and not scenario.shape.replace and not run.members
 
 
 # ── data ─────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -36,6 +36,8 @@ class Eviction:
     node: str
     evicted: bool
     budgets: tuple[str, ...] = ()
+    had_to_wait: bool = False
+    """Whether a budget has refused it before it was accepted."""
 
 
 @dataclass(frozen=True, slots=True)

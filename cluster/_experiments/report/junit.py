@@ -107,7 +107,7 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
         moments.insert(0, verdict.reason)
     elif not run.meta.complete:
         moments.insert(0, f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
-    explanation = [*explanation_lines(run, verdict), *control_lines(verdict.controls)]
+    explanation = [*explanation_lines(run, verdict), *control_lines(verdict)]
     headline = verdict.reason + limits(verdict)
     by_checks = any(not judged.as_expected for judged in verdict.results)
     if moments or (verdict.outcome != "holds" and not by_checks):

@@ -175,7 +175,7 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
         "subject": verdict.subject,
         "untested": verdict.untested,
         "at_risk": at_risk(verdict.risk),
-        "controls": control_lines(verdict.controls),
+        "controls": control_lines(verdict),
         "control_folders": sorted({each.folder for result in verdict.controls for each in result.runs} - {""}),
         "caveats": verdict.caveats,
         "teaches": scenario_description(run),

@@ -13,7 +13,7 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Risk, Verdict
-from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun
+from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun, UnusedMechanism
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.power import VolumeLoss
@@ -39,6 +39,7 @@ _VERDICT = (
     "gaps",
     "losses",
     "controls",
+    "unused",
     "risk",
     *_SUBJECT,
 )
@@ -57,6 +58,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     optional: dict[str, Any]
     optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
     optional["controls"] = [plain(asdict(result)) for result in verdict.controls]
+    optional["unused"] = list(map(asdict, verdict.unused))
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
     optional["gaps"] = list(map(asdict, verdict.gaps))
     optional["risk"] = verdict.risk and asdict(verdict.risk)
@@ -200,6 +202,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
         subject["missing"] = "start"  # earlier releases said it only in words
     more = {"untested": untested, "losses": _read_losses(fields.get("losses") or (), place), **subject}
     more["controls"] = _read_controls(fields.get("controls") or (), f"{place}: controls")
+    more["unused"] = _read_unused(fields.get("unused") or (), f"{place}: unused")
     more["gaps"] = _read_gaps(fields.get("gaps") or (), place)
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
     return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
@@ -226,6 +229,13 @@ def _read_controls(rows: Any, place: str) -> tuple[ControlResult, ...]:
     except (AttributeError, KeyError, TypeError):
         raise UsageError("this is not a list of checks with their control runs", place=place) from None
     return tuple(results)
+
+
+def _read_unused(rows: Any, place: str) -> tuple[UnusedMechanism, ...]:
+    try:
+        return tuple(UnusedMechanism(**row) for row in rows)
+    except TypeError:
+        raise UsageError("this is not a list of mechanisms with their reasons", place=place) from None
 
 
 def _read_gaps(rows: Any, place: str) -> tuple[Gap, ...]:

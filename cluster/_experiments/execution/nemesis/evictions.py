@@ -29,6 +29,7 @@ class Evictor:
         self._client = client
         self._pods: dict[str, Object] = {}
         self._refusals: dict[str, StatusError] = {}
+        self._waited: set[str] = set()
         self.accepted: set[str] = set()
         """The uids of the pods that were evicted, or were gone when it was asked for."""
         self.refusal = ""
@@ -46,6 +47,8 @@ class Evictor:
                 causes = error.details.get("causes")
                 self.refusal = causes[0].get("message", error.message) if causes else error.message
                 self._refusals[uid] = error
+                if error.reason == "TooManyRequests" and causes:  # flow control names no cause
+                    self._waited.add(uid)
                 return
         self.accepted.add(uid)
         self._refusals.pop(uid, None)
@@ -65,7 +68,13 @@ class Evictor:
             with suppress(StatusError):  # an API that is away has refused for that reason
                 budgets = (await self._client.list("PodDisruptionBudget"))["items"]
         return [
-            Eviction(key_of(pod), pod["spec"].get("nodeName", ""), uid in self.accepted, self._keepers(pod, budgets))
+            Eviction(
+                key_of(pod),
+                pod["spec"].get("nodeName", ""),
+                uid in self.accepted,
+                self._keepers(pod, budgets),
+                had_to_wait=uid in self._waited and uid in self.accepted,
+            )
             for uid, pod in self._pods.items()
         ]
 

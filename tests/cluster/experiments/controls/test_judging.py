@@ -6,6 +6,7 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
+from cluster._experiments.checkers.controlled import UnusedMechanism
 from cluster._experiments.controls import judging
 from cluster._experiments.controls.control import switching_off
 from cluster._experiments.history.run import Meta, Run
@@ -40,9 +41,9 @@ def judge(monkeypatch):
                 raise UsageError("it needs an image")
             return replace(run, meta=replace(run.meta, complete=complete)), verdict_with(signs)
 
-        verdict = judging.with_controls(green, judging.ControlJudge(scenario, run, green, play).results())
+        verdict = judging.controlled(scenario, run, green, play)
         assert judging.with_controls_of(from_data(to_data(verdict)), green) == verdict
-        return verdict, control_lines(verdict.controls), played
+        return verdict, control_lines(verdict), played
 
     return judge
 
@@ -61,8 +62,9 @@ def test_one_check_that_holds_makes_the_verdict_unknown_although_another_fails(j
 
 
 def test_a_check_that_fails_on_one_of_two_controls_says_both(judge):
-    verdict, [line], _ = judge({"syncs-0": "--"}, (SYNCS, QUORUM))
-    assert line.endswith("tests syncs; it still holds without a quorum, so this experiment does not test the quorum.")
+    verdict, [first, second], _ = judge({"syncs-0": "--"}, (SYNCS, QUORUM))
+    assert first.endswith("tests syncs.")
+    assert second.endswith("Each still holds without a quorum, so this experiment does not test the quorum.")
     assert verdict.status == 0
 
 
@@ -88,7 +90,7 @@ def test_a_variant_replaces_the_defaults_of_the_checks_that_it_names(judge):
 
 def test_a_variant_that_names_no_check_must_turn_one_red(judge):
     verdict, lines, _ = judge({"variant-mine-0": "-+"}, (), (Variant("mine"),))
-    assert lines[1] == "linearizable: It also holds with the variant mine; it had no other control."
+    assert lines[1] == "linearizable: It still holds with the variant mine."
     assert verdict.status == 0
     assert judge({}, (), (Variant("mine"),))[0].status == 2
 
@@ -96,15 +98,25 @@ def test_a_variant_that_names_no_check_must_turn_one_red(judge):
 def test_a_control_that_does_not_decide_is_reported_even_beside_a_variant(judge):
     variants = (Variant("mine", ("lost-writes",)),)
     verdict, lines, _ = judge({"variant-mine-0": "-+"}, (replace(SYNCS, decides=False),), variants)
-    assert ["does not test syncs" in line for line in lines] == [True, True]
+    assert lines[1].startswith("lost-writes, linearizable: Each still holds when disks ignore syncs, so this")
     assert [each.outcome for each in verdict.controls] == ["tested", "uncontrolled"]
     assert verdict.status == 0
 
 
 def test_a_check_without_a_control_says_so(judge):
     verdict, _, played = judge({}, ())
-    assert control_lines(verdict.controls, reasons=False) == ["lost-writes, linearizable: Each had no control."]
+    [line] = control_lines(verdict, details=False)
+    assert line.startswith("lost-writes, linearizable: Each had no control, because in this run")
     assert (verdict.status, played) == (0, [])
+
+
+def test_unused_mechanisms_come_first_and_leave_the_verdict_green(judge, monkeypatch):
+    unused = tuple(UnusedMechanism(name, name, "it had no work") for name in "abcd")
+    monkeypatch.setattr(judging, "unused_mechanisms", lambda *_: unused)
+    verdict, lines, _ = judge({"syncs-0": "--"})
+    assert lines[0] == "This experiment does not test a (it had no work)."
+    assert control_lines(verdict, details=False) == [*lines[:3], lines[4]]
+    assert verdict.status == 0
 
 
 @pytest.mark.parametrize("rows", [3, [3], [{"runs": [3]}], [{"check": "", "outcome": "x", "runs": [], "reason": ""}]])

@@ -133,5 +133,6 @@ def test_a_kill_tests_the_volumes_and_says_that_it_does_not_test_syncs(tmp_path)
 
 def test_a_power_cut_of_one_replica_holds_and_says_that_it_does_not_test_syncs(tmp_path):
     screen, said = play(tmp_path, scenario([fault("poweroff", "pod:db-1")], ["set", "replicas-agree"], pods=2))
+    assert "(no pod lost its volume)" in screen
     assert said == {("set", "volume-syncs"): "ok"}
     assert "does not test syncs" in screen
