@@ -250,7 +250,7 @@ def test_a_service_is_asked_by_real_requests_and_by_the_scenario_that_is_kept(ta
         tab.sees(f"{row} .answers", answer)
     tab.sees(".headline.tone-unknown", "Service wrong needs attention: 1 of 1 endpoints ready; connection refused")
     tab.press("[data-name=worker-0]")
-    tab.sees("#why .chain-command", "why node/worker-0 --run")
+    tab.sees("#why .chain-command", "why node/worker-0")
     tab.type("dialog .lasting", "5s")
     tab.press("#poweroff")
     tab.sees("#notice", "power off worker-0")
