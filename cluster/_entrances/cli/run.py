@@ -41,7 +41,7 @@ from cluster._experiments.execution.cluster_setup import check_pod_network_fits,
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Run
-from cluster._experiments.report.brief import brief
+from cluster._experiments.report.brief import brief, where_to_read
 from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.summary import summary
@@ -275,7 +275,7 @@ class RunPrinter:
             self._say(brief(run, verdict, page, colour=sys.stdout.isatty()))
             return
         self._say(summary(run, verdict, colour=sys.stdout.isatty()))
-        self._say(f"report: {page}")
+        self._say(where_to_read(page))
         for line in bundle_lines(place):
             self._say(line)
 

@@ -190,13 +190,13 @@ def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     for each in applications:
         own = [o for o in run.operations if workload_of(o) in each.workloads and o.error != CLIENT_OFF]
         spans = [(o.start, o.failure.time if o.failure else o.end) for o in own]
-        if missed := [fault for fault in _on_pods(run, each) if not _overlaps(spans, _time_of_effect(run, fault))]:
+        if missed := [fault for fault in _on_pods(run, each) if not _overlaps(spans, time_of_effect(run, fault))]:
             yield gap("no-request-during-fault", faults=_listed(missed))
         if any(not _overlaps(spans, (change.time, math.inf)) for change in changes_reaching_pods(run, each)[:1]):
             yield gap("no-request-after-change", application=each.title)
 
 
-def _time_of_effect(run: Run, fault: InjectedFault) -> Window:
+def time_of_effect(run: Run, fault: InjectedFault) -> Window:
     end = fault_end(fault, run)
     lingers = any(effect.lingers for effect in fault.effects)
     is_momentary = lingers or fault.healed_at_once or end - fault.since < AT_ONCE

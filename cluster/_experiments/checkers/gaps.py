@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 WORDS: Mapping[str, str] = {
-    "side-without-clients": "the partition had clients {served}, and none at {unserved}",
+    "side-without-clients": "the partition had no clients {where}",
     "await-never-false": "`{condition}` was never false, so it shows no reaction to the fault",
     "no-fault": "there was no fault",
     "no-hit": "no fault hit anything",

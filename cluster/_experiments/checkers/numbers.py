@@ -9,6 +9,10 @@ def counted(number: int, noun: str) -> str:
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
+def duration(seconds: float) -> str:
+    return f"{1000 * seconds:.0f} ms" if seconds < 0.1 else f"{seconds:.2f} s"
+
+
 def apart(value: float, *others: float, digits: int = 1) -> str:
     """`value` with enough digits that it does not read like one of the others, unless it is the same."""
     while digits < MAX_DIGITS and any(

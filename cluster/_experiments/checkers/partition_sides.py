@@ -34,8 +34,8 @@ class Sides:
     def gaps(self) -> tuple[Gap, ...]:
         if not self.unserved:
             return ()
-        served = f"only at {_listed(self.served)}" if self.served else "on neither side"
-        return (gap("side-without-clients", served=served, unserved=_listed(self.unserved)),)
+        where = f"on the side of {_listed(self.unserved)}" if self.served else "on any of its sides"
+        return (gap("side-without-clients", where=where),)
 
     @property
     def sentence(self) -> str:

@@ -336,6 +336,7 @@ class Runner:
             application=scenario.application,
             real_images=scenario.real_images,
             acts_for_pods=any(each.type == "lock" and each.options.get("pods") for each in scenario.workloads),
+            startup=scenario.shape.startup,
             interrupted=self.log.interrupted,
             raised=self.log.raised,
             left_in_force=cluster_setup.stopped_before(context),

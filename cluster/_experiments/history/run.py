@@ -96,6 +96,8 @@ class Meta:
     """A sentence about the faults and stopped hosts that a running cluster had before the run, and so after healing."""
     labs: tuple[str, ...] = ()
     """The parts of the cluster that a student's solution has replaced."""
+    startup: float | None = None
+    """The scenario's `startup` in seconds. Earlier releases did not record it."""
 
 
 @dataclass(frozen=True)

@@ -2,42 +2,56 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from cluster._base.printable import printable
-from cluster._experiments.checkers.checker import Verdict
-from cluster._experiments.checkers.clients.requests import interrupted, requests_of
+from cluster._experiments.checkers.checker import Risk, Verdict
 from cluster._experiments.checkers.fairness import hitting
+from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
-from cluster._experiments.checkers.registry import check_named
 from cluster._experiments.history.run import Run
+from cluster._experiments.report.measured import measured
 from cluster._experiments.report.verdict import painted, power_cuts, tag
 
 _MOST_WORDS = 80
-_LINES = "{word}  {title}\n{faults} {checks}\n{measured} {syncs}\n{unreal}\n{first_gap}\n{second_gap}\n{more}\n{report}"
+_LINES = """{title}
+{faults} {pods} {checks} {finding}
+{measured} {stale} {syncs}
+{unreal}
+{first_gap}
+{second_gap}
+{more}"""
 
 
 def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> str:
     gaps = [[f"Not tested: {gap}.", f"`--details` explains the gap {gap.key}."] for gap in verdict.gaps]
     first_gap, second_gap, *_ = *gaps, [""], [""]
     title, subject = run.meta.title or run.meta.scenario, tag(verdict.subject)
+    stale = sum(o.mode == "serializable" and o.kind == "read" and o.outcome == "ok" for o in run.operations)
+    last = printable(where_to_read(report))
     parts = {
         "word": ["HOLDS"],
-        "report": [f"report: {report}"],
+        "report": [last],
         "more": [f"`--details` shows {counted(len(gaps) - 2, 'more gap')}." if len(gaps) > 2 else ""],
         "first_gap": first_gap,
         "second_gap": second_gap,
         "checks": _checks(verdict),
         "title": [title + subject, run.meta.scenario + subject, ""],
-        "unreal": _unreal(verdict),
-        "syncs": [power_cuts(verdict.risk) if verdict.risk else "", ""],
-        "measured": _measured(run, verdict),
         "faults": _faults(run),
+        "measured": measured(run),
+        "unreal": _unreal(run, verdict),
+        "syncs": [power_cuts(verdict.risk) if verdict.risk else "", ""],
+        "stale": [f"{counted(stale, 'serializable read')} may have been stale." if stale else "", ""],
+        "pods": [_pods(verdict.risk) if verdict.risk else "", ""],
+        "finding": [_finding(verdict), ""],
     }
-    text = _LINES.format_map(_fitted(parts) | {"word": painted("holds", "HOLDS", colour)})
-    return "\n".join(line.strip() for line in text.splitlines() if line.strip())
+    first, *rest = (" ".join(line.split()) for line in _LINES.format_map(_fitted(parts)).splitlines())
+    return "\n".join([f"{painted('holds', 'HOLDS', colour)}  {first}".rstrip(), *filter(None, rest), last])
+
+
+def where_to_read(path: Path) -> str:
+    return f"{'folder' if path.is_dir() else 'report'}: {path}"
 
 
 def _fitted(parts: Mapping[str, Sequence[str]]) -> dict[str, str]:
@@ -58,7 +72,16 @@ def _faults(run: Run) -> list[str]:
     first = faults[0].text or faults[0].name
     if len(faults) == 1:
         return [f"The fault was `{first}`.", "One fault struck."]
-    return [f"The first of {len(faults)} faults was `{first}`.", f"{len(faults)} faults struck."]
+    spans = [(each.since, fault_end(each, run) - each.healing) for each in faults if not each.did("started")]
+    most = max((sum(since == at or since < at < until for since, until in spans) for at, _ in spans), default=1)
+    order = "one after the other" if most == 1 else f"with up to {most} at once"
+    return [f"{len(faults)} faults struck {order}, first `{first}`.", f"{len(faults)} faults struck {order}."]
+
+
+def _pods(risk: Risk) -> str:
+    struck = (risk.struck_serving_clients or 0) + (risk.struck_serving_peers or 0)
+    serving = struck + (risk.spared_serving or 0)
+    return f"That hit {struck} of {counted(serving, 'serving pod')}." if serving else ""
 
 
 def _checks(verdict: Verdict) -> list[str]:
@@ -70,19 +93,16 @@ def _checks(verdict: Verdict) -> list[str]:
     return [f"{passed}. As expected, {named}.", f"{passed}. As expected, {len(others)} did not."]
 
 
-def _measured(run: Run, verdict: Verdict) -> list[str]:
-    """Quotes an expected violation, or else a measurement. The sentence of a check that is made twice is ambiguous."""
-    times = Counter(result.finding.check for result in verdict.results)
-    results = [result for result in verdict.results if times[result.finding.check] == 1]
-    results.sort(key=lambda result: not result.finding.figures)
-    results.sort(key=lambda result: (result.expected == "ok", check_named(result.finding.check).of_experiment))
-    outcomes = [request.outcome for request in requests_of(run.operations, interrupted(run))]
-    answered = f"{outcomes.count('ok')} of {counted(len(outcomes), 'request')} got an answer." if outcomes else ""
-    return [*(f"{result.finding.check}: {result.finding.summary.rstrip('.')}." for result in results[:1]), answered]
+def _finding(verdict: Verdict) -> str:
+    """Quotes the first violation that the scenario expects."""
+    found = (result.finding for result in verdict.results if result.expected == "violated")
+    return next((f"`{each.check}` found: {each.summary.rstrip('.')}." for each in found), "")
 
 
-def _unreal(verdict: Verdict) -> list[str]:
+def _unreal(run: Run, verdict: Verdict) -> list[str]:
     found = [*verdict.caveats, *(["pods ran without containers"] if verdict.runtime == "process" else [])]
+    if verdict.risk and verdict.risk.simulated_starts and run.meta.startup == 0:
+        found.append("pods without a readiness probe or `startup` started in no time")
     if not found:
         return [""]
     return [f"Not real: {'; '.join(found)}.", f"Not real: `--details` names {counted(len(found), 'stand-in')}."]

@@ -24,16 +24,9 @@ from cluster._experiments.report import federation, latency, templates
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.explanation.mistakes import usual_mistakes
 from cluster._experiments.report.fault_bands import fault_bands
+from cluster._experiments.report.measured import share_answered
 from cluster._experiments.report.page import downgrade_incomplete
-from cluster._experiments.report.verdict import (
-    at_risk,
-    could_not_start,
-    outcome_word,
-    painted,
-    reason,
-    runtime_text,
-    tag,
-)
+from cluster._experiments.report.verdict import at_risk, outcome_word, painted, reason, runtime_text, tag
 from cluster._world.journal import JOURNAL_SPOOLING
 
 SENTENCES = 4
@@ -65,10 +58,10 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     if verdict.runtime == "process":
         head.append(f"runtime {runtime_text(verdict)}")
     head += [f"not real: {sentence}" for sentence in verdict.caveats]
-    if not meta.complete and not could_not_start(verdict):
+    if not meta.complete and not verdict.could_not_start:
         head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
     # That a check is unknown says nothing new about a run that could not start.
-    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not could_not_start(verdict)]
+    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not verdict.could_not_start]
     checks = _checks(results, colour)
     rest = [*_faults(run), *_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict, with_mistakes=False)
@@ -97,7 +90,7 @@ def _each_error_once(text: str, run: Run) -> str:
 
 def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
     """Returns them as the verdict has judged them. The one that kept the run from starting is in the first line."""
-    if could_not_start(verdict) and not run.meta.complete:
+    if verdict.could_not_start and not run.meta.complete:
         return []
     grounds = grounds_of(run, verdict.results)
     failed = [
@@ -168,7 +161,7 @@ def _operations(run: Run, checks: Sequence[str]) -> list[str]:
     groups = by_group(requests)
     if len(groups) == 1 and not requests[0].operation.asks_service:
         return lines
-    shares = {group: sum(r.outcome == "ok" for r in found) / len(found) for group, found in groups.items()}
+    shares = {group: share_answered(found) for group, found in groups.items()}
     for group in sorted(groups, key=shares.__getitem__)[:_GROUPS]:
         found = groups[group]
         took = latency.overall({r.number: r.operation for r in found}.values())
@@ -177,8 +170,7 @@ def _operations(run: Run, checks: Sequence[str]) -> list[str]:
         if not any(f"{group}: " in line and line.endswith(f"({seen})") for line in checks):
             parts.append(seen)
         parts += [f"p99 {templates.duration(took['p99'])}"] if took else []
-        parts += (
-            [f"no answer for {templates.duration(longest_silence(run, found).seconds)}"] if shares[group] < 1 else []
-        )
+        if shares[group] < 1:
+            parts.append(f"no answer for {templates.duration(longest_silence(run, found).seconds)}")
         lines.append(f"  {group or 'clients'}: {'; '.join(filter(None, parts))}")
     return [*lines, f"  and {len(groups) - _GROUPS} more"] if len(groups) > _GROUPS else lines

@@ -26,23 +26,8 @@ _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
 _SUBJECT = ("subject", "about", "missing", "stand_in")
 _JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
-_VERDICT = (
-    "format",
-    "outcome",
-    "status",
-    "reason",
-    "checks",
-    "run",
-    "runtime",
-    "caveats",
-    "untested",
-    "gaps",
-    "losses",
-    "controls",
-    "unused",
-    "risk",
-    *_SUBJECT,
-)
+_OPTIONAL = ("runtime", "caveats", "untested", "gaps", "losses", "controls", "unused", "risk")
+_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", *_OPTIONAL, *_SUBJECT)
 _WITHOUT_CONTAINERS = (
     "pods were plain processes, without real images or files of their own (docs/reference/containers.md)"
 )

@@ -55,6 +55,7 @@ def _judge_latency(run: Run, requests: Sequence[Request], options: Options) -> F
     if most is None:
         return Finding("latency", "unknown", f"{summary}; no limit is set", len(took), figures=figures)
     if value <= most:
+        summary += f"; at most {apart(1000 * most, 1000 * value)} ms is allowed"
         return Finding("latency", "ok", summary, len(took), figures=figures)
     slowest: dict[int, str] = {}
     for r in (*lost[:2], *answered):

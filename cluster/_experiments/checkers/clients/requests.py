@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from cluster._experiments.checkers.fault_windows import Window
+from cluster._experiments.checkers.numbers import duration
 from cluster._experiments.history.record import CLIENT_OFF, FINAL_MODE, NEVER, Operation, Outcome
 from cluster._experiments.history.run import Run
 
@@ -117,8 +118,8 @@ class Silence:
 
     def __str__(self) -> str:
         if self.seconds < 0.1:
-            return f"{1000 * self.seconds:.0f} ms"
-        return f"{self.seconds:.2f} s ({self.group + ', ' if self.group else ''}from {self.since:.1f} s)"
+            return duration(self.seconds)
+        return f"{duration(self.seconds)} ({self.group + ', ' if self.group else ''}from {self.since:.1f} s)"
 
 
 def _waited_until(operation: Operation) -> float:

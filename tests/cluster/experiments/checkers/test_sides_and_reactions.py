@@ -31,14 +31,14 @@ def gaps(verdict, key):
 @pytest.mark.parametrize(
     ("at", "place", "sides"),
     [
-        ("", "on neither side", "on neither side, and none at master-0 | master-1 and master-2"),
-        ("at: master-1", "on the side of master-1 and master-2", "only at master-1 and master-2, and none at master-0"),
-        ("at: masters", "on both sides", "at master-0 | master-1 and master-2"),
+        ("", "on neither side", "no clients on any of its sides"),
+        ("at: master-1", "on the side of master-1 and master-2", "no clients on the side of master-0"),
+        ("at: masters", "on both sides", "clients at master-0 | master-1 and master-2"),
     ],
 )
 def test_a_check_of_the_store_names_the_sides_of_its_clients(at, place, sides):
     _, verdict = play(load(STORE % (at, "linearizable, availability: {during: partition, atLeast: 10%}")), 0)
-    sentence = f"the partition had clients {sides}"
+    sentence = f"the partition had {sides}"
     assert all(sentence in result.finding.because for result in verdict.results)
     assert gaps(verdict, "side-without-clients") == ([] if at == "at: masters" else [sentence])
     assert f" operations {place} were answered" in verdict.results[1].finding.summary
@@ -56,9 +56,7 @@ def test_each_line_of_availability_has_its_side_and_its_bound():
     assert minority.endswith("at most 0.0% may be answered")
 
 
-@pytest.mark.parametrize(
-    ("at", "expected"), [("worker-0", ["only at worker-0, and none at worker-1"]), ("workers", [])]
-)
+@pytest.mark.parametrize(("at", "expected"), [("worker-0", ["no clients on the side of worker-1"]), ("workers", [])])
 def test_a_check_of_an_application_names_the_side_without_clients(at, expected):
     text = f"""
 workload: {{type: http, clients: 2, at: {at}, options: {{service: nginx}}}}
@@ -66,7 +64,7 @@ timeline: [wait: 1s, {{partition: "worker-0 | worker-1", for: 2s, blocking: true
 checks: [availability: {{atLeast: 1%}}]
 """
     _, verdict = play(load(NGINX + text), 0)
-    assert gaps(verdict, "side-without-clients") == [f"the partition had clients {sides}" for sides in expected]
+    assert gaps(verdict, "side-without-clients") == [f"the partition had {sides}" for sides in expected]
 
 
 def test_an_await_is_a_reaction_only_if_it_was_false_since_the_fault():

@@ -11,9 +11,10 @@ from cluster._base.errors import UsageError
 from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.checker import CheckResult, Finding, Risk, Verdict
 from cluster._experiments.checkers.gaps import WORDS, gap, ranked
+from cluster._experiments.history.run import AskedCondition, TimelineEvent
 from cluster._experiments.report.brief import brief
 from cluster._experiments.report.verdict import from_data, to_data
-from tests.cluster.experiments.checkers.runs import run, strike, write
+from tests.cluster.experiments.checkers.runs import cut, read, run, strike, with_meta, write
 
 PASSED = CheckResult(Finding("linearizable", "ok", "1 operation has a legal order", 1))
 
@@ -24,7 +25,8 @@ def checked_brief(case, verdict):
     assert len(text.split()) <= 80, text
     assert text.startswith("HOLDS")
     assert text.endswith("\nreport: run/report.html")
-    assert ("\nNot real: " in text) == bool(verdict.caveats or verdict.runtime == "process")
+    started_at_once = verdict.risk and verdict.risk.simulated_starts and case.meta.startup == 0
+    assert ("\nNot real: " in text) == bool(verdict.caveats or verdict.runtime == "process" or started_at_once)
     return text
 
 
@@ -37,7 +39,6 @@ def test_the_two_highest_gaps_are_shown_and_the_others_are_counted():
     verdict = Verdict("holds", "", (PASSED,), caveats=("a placeholder ran",), gaps=gaps)
     assert checked_brief(run(strikes=[strike("kill", 1, 2)]), verdict).splitlines()[1:-1] == [
         "The fault was `kill it`. 1 check passed.",
-        "linearizable: 1 operation has a legal order.",
         "Not real: a placeholder ran.",
         "Not tested: no pod was touched.",
         "Not tested: no fault touched Capstan's store.",
@@ -57,6 +58,50 @@ def test_long_names_hide_no_gap_no_stand_in_and_no_expected_violation(words):
         assert text.count("Not tested: ") + text.count(f"the gap {key}.") == 2
         assert "Not tested: " in text or words > 4
         assert "As expected" in text
+
+
+def screen(case, risk=None):
+    return checked_brief(case, Verdict("holds", "", (PASSED,), risk=risk))
+
+
+def test_neither_the_calm_time_nor_another_site_hides_an_outage():
+    served = [write(1, at, at + 0.01, site="master-1") for at in range(10)]
+    cut_off = [write(1, at, at + 0.01, site="master-0", outcome="fail" if 4 <= at < 6 else "ok") for at in range(10)]
+    assert screen(run(operations=served + cut_off, strikes=[cut(4, 6)])).splitlines()[2] == (
+        "During the fault, clients got answers to 2 of 4 requests, but to 0 of 2 requests at master-0. "
+        "The longest time without an answer was 2.01 s."
+    )
+
+
+def test_quick_reads_hide_no_refused_write_and_no_slow_answer():
+    reads = [read(1, at, at + 0.01, mode="serializable") for at in range(5)]
+    text = screen(run(operations=[*reads, read(1, 1, 4), write(1, 2, 2.1, outcome="fail")], strikes=[cut(1, 5)]))
+    assert "but to 0 of 1 write." in text
+    assert "The slowest answer took 3.00 s. 5 serializable reads may have been stale." in text
+
+
+def test_without_clients_the_last_await_is_measured():
+    event = TimelineEvent(4, "", outcome="ok", role="await", condition=AskedCondition("store", text="store is whole"))
+    assert "`store is whole` held 3.00 s after the preceding fault." in screen(
+        run(strikes=[cut(1, 2)], moments=[event])
+    )
+
+
+@pytest.mark.parametrize(
+    ("action", "until", "overlap"),
+    [("kill", 3, False), ("kill", 4, True), ("delete", 1, False), ("poweron", None, False)],
+)
+def test_it_says_whether_faults_overlapped(action, until, overlap):
+    text = screen(run(strikes=[strike(action, 1, until, "worker-0"), cut(3, 5)]))
+    assert f"2 faults struck {'with up to 2 at once' if overlap else 'one after the other'}," in text
+
+
+@pytest.mark.parametrize("startup", [0.0, 5.0, None])
+def test_struck_pods_are_counted_and_an_instant_start_is_not_real(startup):
+    risk = Risk(None, 1, struck_serving_clients=1, spared_serving=2, simulated_starts=1)
+    text = screen(with_meta(run(strikes=[cut(1, 2)]), startup=startup), risk)
+    assert "That hit 1 of 3 serving pods." in text
+    assert ("started in no time" in text) == (startup == 0)
 
 
 def test_gaps_are_stored_with_their_keys():
@@ -86,5 +131,6 @@ def test_run_and_check_leave_the_rest_to_details(tmp_path, monkeypatch, capsys):
     playing = ("run", "s.yaml", "--world", "sim", "--no-report")
     assert printed(*playing, "--out", "run").endswith(short := printed("check", "run"))
     assert short.startswith("HOLDS")
+    assert short.splitlines()[-1].startswith("folder: ")
     assert "ok        linearizable" in printed(*playing, "--details")
     assert "ok        linearizable" in printed("check", "run", "--details")
