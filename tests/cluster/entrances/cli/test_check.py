@@ -143,7 +143,7 @@ def test_a_run_of_another_tools_file_is_judged_again(
     (tmp_path / "mesh.yaml").write_text(json.dumps(mesh))
     assert main(["run", "mesh.yaml", "--world", "sim", "--no-report", "--out", "run"]) == 0
     capsys.readouterr()
-    assert main(["check", "run"]) == 0
+    assert main(["check", "run", "--details"]) == 0
     assert "faults-hit: the only fault took effect" in capsys.readouterr().out
 
 
