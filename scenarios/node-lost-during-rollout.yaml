@@ -10,7 +10,23 @@ teaches: |
 cluster:
   masters: 3
   workers: 3
-  objects: [deployment-nginx.yaml]
+  objects:
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: nginx}
+    spec:
+      replicas: 4
+      selector: {matchLabels: {app: nginx}}
+      strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
+      template:
+        metadata: {labels: {app: nginx}}
+        spec:
+          containers:
+          - {name: nginx, image: "nginx:latest", ports: [{containerPort: 80}], resources: {requests: {cpu: 100m, memory: 200Mi}}}
+  - apiVersion: v1
+    kind: Service
+    metadata: {name: nginx}
+    spec: {selector: {app: nginx}, ports: [{name: http, port: 8080, targetPort: 80}]}
 steadyState:
   conditions:
   - all nodes are Ready
@@ -18,8 +34,6 @@ steadyState:
   within: 60s
   after: 90s
 timeline:
-- scale: {object: deployment/nginx, replicas: 4}
-- await: deployment nginx is rolled out
 - setImage: {object: deployment/nginx, image: "nginx:1.27"}
 - poweroff: worker-2
   name: outage

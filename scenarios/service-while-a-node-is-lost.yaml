@@ -36,7 +36,7 @@ timeline:
 - await: all nodes are Ready
   within: 30s
 checks:
-- availability: {atLeast: 60%}
+- availability: {atLeast: 80%}  # two thirds would be answered even if the dead endpoints stayed
 - no-dead-endpoints: {within: 5s}
 - proxies-follow
 - nodes-get-their-grace

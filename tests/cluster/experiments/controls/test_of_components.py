@@ -154,6 +154,7 @@ def test_every_check_with_a_control_is_in_an_experiment():
 
 
 @pytest.mark.slow
+@pytest.mark.soak(name=["lost-hub"])
 @pytest.mark.parametrize("name", TEXTS)
 def test_each_check_fails_on_its_control(name):
     assert {claim: found for claim, found in outcomes(experiment(name)).items() if not is_red(found)} == {}

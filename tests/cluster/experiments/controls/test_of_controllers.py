@@ -181,6 +181,7 @@ def test_a_check_without_a_control_finds_a_planted_bug():
 
 
 @pytest.mark.slow
+@pytest.mark.soak(name=["new node", "cronjob"])
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_each_claim_fails_on_its_control(name):
     found = outcomes(EXPERIMENTS[name])
