@@ -51,6 +51,7 @@ MODULES = {
     "scenario": "cluster._experiments.scenario.sections",
     "lab": "cluster._course.labs.definition",
     "student's folder": "cluster._course.labs.submission",
+    "rubric `safety`": "cluster._course.labs.rubrics",
 }
 NOT_STORED = {"cluster._world.wire"}
 NEWER = "has format 2, and this Capstan reads formats up to 1; it is left as it is: use a newer Capstan"
