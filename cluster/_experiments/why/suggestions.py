@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections.abc import Iterator
 from itertools import islice
+from operator import itemgetter
 from typing import NamedTuple
 
 from cluster._experiments.why.answer import Answer
-from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.evidence import Evidence, Fault
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.main_chain import Question, answers
 from cluster._experiments.why.subjects import as_typed
+from cluster._world.decisions.values import DECISION
 
 REACTIONS, WAITS, OPERATIONS = 10, 6, 3
 """So many of each are listed, which fills twenty lines. Waits also take the room that reactions leave."""
+_DECISIONS = 20
 
 
 class Suggestion(NamedTuple):
@@ -24,7 +29,9 @@ class Suggestion(NamedTuple):
 
 
 def suggestions(evidence: Evidence) -> list[Suggestion]:
-    """Returns the latest reactions, what still waits, and the first failed operation of each function."""
+    """Returns the latest reactions, what still waits, and the first failed operation of each function.
+
+    For a fault that none of these leads to, it adds a pod that does."""
     explainer = Explainer(evidence)
     failed: dict[str, int] = {}
     for number, operation in enumerate(evidence.operations):
@@ -34,10 +41,26 @@ def suggestions(evidence: Evidence) -> list[Suggestion]:
     waiting = sorted(explainer.waiting(), key=lambda subject: not subject.startswith(("leader:", "Node/", "Pod/")))
     questions += map(Question, waiting[: REACTIONS + WAITS - len(questions)])
     questions += (Question(f"op/{number}") for number in islice(failed.values(), OPERATIONS))
-    found = [
-        _suggestion(explainer, question, answer) for question in questions for answer in answers(explainer, [question])
-    ]
-    return list(dict.fromkeys(found))
+    found, named = [], set[str]()
+    for question in questions:
+        for answer in answers(explainer, [question]):
+            found.append(_suggestion(explainer, question, answer))
+            named.update(answer.faults)
+    for fault in evidence.faults[-REACTIONS:]:
+        if fault.id not in named:
+            found += islice(_pods_affected(explainer, evidence, fault), 1)
+    return list(dict.fromkeys(found))[: REACTIONS + WAITS + OPERATIONS]
+
+
+def _pods_affected(explainer: Explainer, evidence: Evidence, fault: Fault) -> Iterator[Suggestion]:
+    """Yields the pods whose chains lead to the fault, among those of the first decisions after it."""
+    first = bisect_left(evidence.notes, fault.since, key=itemgetter(0))
+    subjects = (note[5]["subject"] for note in evidence.notes[first:] if note[4] == DECISION)
+    pods = (subject for subject in subjects if subject.startswith("Pod/"))
+    for pod in dict.fromkeys(islice(pods, _DECISIONS)):
+        answer = explainer.explain(pod)
+        if fault.id in answer.faults:
+            yield Suggestion(as_typed(pod), None, answer.headline)
 
 
 def _suggestion(explainer: Explainer, question: Question, then: Answer) -> Suggestion:

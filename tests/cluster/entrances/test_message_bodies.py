@@ -152,6 +152,7 @@ def test_a_body_cannot_steer_a_terminal():
 def test_the_fields_of_rafts_messages_have_their_own_names(cls):
     hints = get_type_hints(cls)
     values = {field.name: True if hints[field.name] is bool else 10 + n for n, field in enumerate(fields(cls))}
+    values |= {name: str(value) for name, value in values.items() if hints[name] is str}
     others = {"entries": (Entry(1, 1, b""),) * 2, "configuration": Configuration(("a",)), "data": b"x"}
     kind, body = message_body(cls(**{name: others.get(name, value) for name, value in values.items()}))
     assert raft_summary(kind, body) == [{**values, "entries": 2}[name] for name in SUMMARY_FIELDS[kind]]

@@ -153,7 +153,8 @@ def test_the_writes_of_a_manager_that_died_before_their_answers_still_lead_to_th
     notes = [note for note in evidence.notes if note[4] != "decision" or not note[5]["revision"]]
     answer = Explainer(replace(evidence, notes=notes)).explain("db-0", at)
     writes = [step.text for step in answer.steps if step.rule == "change"]
-    assert writes == ["declared worker-1 not ready", "changed the taints of worker-1", "deleted db-0"]
+    done = ["declared worker-1 not ready", "changed the taints of worker-1", "deleted db-0"]
+    assert writes == [f"{text}; its reason is inferred, and not recorded" for text in done]
     assert actions(answer) == ["poweroff"]
 
 
