@@ -204,9 +204,9 @@ class AdminService:
             index = node.propose_configuration(target, self._loop.time())
         except NotLeaderError as error:
             raise member.term_guard.to_status_error(error) from None
-        except ChangeRefusedError as error:
+        except ChangeRefusedError as refusal:
             match = next((f.match for f in status.followers if f.id == learner), 0)
-            raise StatusError("Conflict", str(error), {"match": match, "last": status.last}) from None
+            raise StatusError("Conflict", str(refusal), {"match": match, "last": status.last}) from None
         member.schedule_turn()
         await self._wait_committed(index, status.term)
         return []
@@ -273,8 +273,8 @@ class AdminService:
             node.transfer_leader(to, self._loop.time())
         except NotLeaderError as error:
             raise member.term_guard.to_status_error(error) from None
-        except ChangeRefusedError as error:
-            raise StatusError("Conflict", str(error)) from None
+        except ChangeRefusedError as refusal:
+            raise StatusError("Conflict", str(refusal)) from None
         member.schedule_turn()
         end = self._loop.time() + 2 * self._config.election
         while node.leader != to:
