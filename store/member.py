@@ -483,8 +483,8 @@ class Member:
                 self.machine.load(self._storage.snapshots.parts(meta))
                 self._installed(meta)
                 self._on_durable()
-        except Exception as error:
-            self._fail(error)
+        except Exception as failure:
+            self._fail(failure)
             return
         self._installing = None
         self._publish()

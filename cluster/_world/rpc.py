@@ -189,9 +189,9 @@ class Rpc:
             body = await handler(request)
         except StatusError as error:
             answer.error(error)
-        except Exception as error:
-            self.host.note("handler-failed", {"kind": request.kind, "error": repr(error)})
-            answer.error(StatusError("InternalError", f"{type(error).__name__}: {error}"))
+        except Exception as bug:
+            self.host.note("handler-failed", {"kind": request.kind, "error": repr(bug)})
+            answer.error(StatusError("InternalError", f"{type(bug).__name__}: {bug}"))
         else:
             answer.ok(body)
 
@@ -203,9 +203,9 @@ class Rpc:
             await opener(request, sender)
         except StatusError as failure:
             error = failure
-        except Exception as failure:
-            self.host.note("handler-failed", {"kind": request.kind, "error": repr(failure)})
-            error = StatusError("InternalError", f"{type(failure).__name__}: {failure}")
+        except Exception as bug:
+            self.host.note("handler-failed", {"kind": request.kind, "error": repr(bug)})
+            error = StatusError("InternalError", f"{type(bug).__name__}: {bug}")
         finally:
             self._openers.pop((request.src, request.boot, request.id), None)
         sender.end(error)
