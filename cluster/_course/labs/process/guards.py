@@ -57,6 +57,7 @@ _EVENTS = {
 
 
 _read_clock = time.clock_gettime
+_thread_time = time.thread_time
 _set_limit = resource.setrlimit
 _PROFILING_CLOCK = -8
 """Linux's number for the CPU time of this process as the timer interrupt samples it."""
@@ -112,8 +113,9 @@ class Guards(io.TextIOBase):
         self._stop = stop
         self._exhausted = exhausted or stop
         self._seconds = seconds
-        self._ticks = 0
-        self._unreported_ticks = 0
+        self._used = 0.0
+        self._unreported = 0.0
+        self._counted_until = _thread_time()
         self.ticks_in_call = 0
         self.printed: list[str] = []
         self.printed_in_run = 0
@@ -153,15 +155,16 @@ class Guards(io.TextIOBase):
         self.printed.append(text)
         return len(text)
 
-    def take_ticks(self) -> int:
-        """Returns the ticks of CPU since the last call. Imports are left out, or more processes would cost more."""
-        ticks, self._unreported_ticks = self._unreported_ticks, 0
-        return ticks
+    def take_seconds(self) -> float:
+        """Returns the CPU time since the last call. Long imports are left out, or more processes would cost more."""
+        seconds = self._count_cpu() + self._unreported
+        self._unreported = 0.0
+        return seconds
 
-    def charge(self, ticks: int) -> bool:
-        """Counts the ticks of another process against this one's limit, and returns whether time is left."""
-        self._ticks += ticks
-        return self._ticks * TICK_SECONDS <= self._seconds
+    def charge(self, seconds: float) -> bool:
+        """Counts the CPU time of another process against this one's limit, and returns whether time is left."""
+        self._used += seconds
+        return self._used <= self._seconds
 
     def find_spec(self, name: str, path: object, target: object = None) -> None:
         """Sees every import first, also that of a compiled module, for which no file is opened. It finds nothing."""
@@ -231,15 +234,22 @@ class Guards(io.TextIOBase):
         used, hard = _charged_seconds(), resource.getrlimit(resource.RLIMIT_CPU)[1]
         _set_limit(resource.RLIMIT_CPU, (min(int(used + CALL_SECONDS) + 1, hard), hard))
 
+    def _count_cpu(self) -> float:
+        """Adds and returns the seconds since the last count. Ticks are no measure, since a busy Linux sends fewer."""
+        now = _thread_time()
+        seconds, self._counted_until = now - self._counted_until, now
+        self._used += seconds
+        return seconds
+
     def _tick(self, number: int, frame: FrameType | None) -> None:
-        self._ticks += 1
+        seconds = self._count_cpu()
         if not _is_importing(frame):
-            self._unreported_ticks += 1
+            self._unreported += seconds
         self._extend_cpu_limit()
         if not (place := _place(frame, unless_in=("importlib._bootstrap",))):
             return
         self.ticks_in_call += 1
         if self.ticks_in_call * TICK_SECONDS >= CALL_SECONDS:
             self._stop(f"{place}: one call has computed for {CALL_SECONDS:g} s: an endless loop?")
-        if self._ticks * TICK_SECONDS > self._seconds:
+        if self._used > self._seconds:
             self._exhausted(f"{place}: too slow: all runs together may take {self._seconds} s of CPU")

@@ -52,8 +52,8 @@ def in_order(solution: Solution, work: Callable[[Solution, T], R], items: Sequen
         with closing(_Workers(solution, work, items)) as workers, suppress(EOFError, OSError):
             workers.start(jobs)
             while done < len(items):
-                result, ticks = workers.result(done)
-                if not solution.process.ask("charge", ticks):
+                result, seconds = workers.result(done)
+                if not solution.process.ask("charge", seconds):
                     break
                 done += 1
                 yield result
@@ -69,7 +69,7 @@ class _Workers(Generic[T, R]):
         self._waiting = iter(range(len(items)))
         self._processes: dict[Connection, BaseProcess] = {}
         self._busy: dict[Connection, int] = {}
-        self._results: dict[int, tuple[R, int]] = {}
+        self._results: dict[int, tuple[R, float]] = {}
 
     def start(self, jobs: int) -> None:
         context = multiprocessing.get_context("fork")
@@ -86,8 +86,8 @@ class _Workers(Generic[T, R]):
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
-    def result(self, index: int) -> tuple[R, int]:
-        """Returns an item's result and its ticks of CPU. Raises EOFError or OSError if a worker has ended."""
+    def result(self, index: int) -> tuple[R, float]:
+        """Returns an item's result and its seconds of CPU. Raises EOFError or OSError if a worker has ended."""
         while index not in self._results:
             for pipe in wait(list(self._busy)):
                 assert isinstance(pipe, Connection)
@@ -121,6 +121,6 @@ class _Workers(Generic[T, R]):
             try:
                 while True:
                     result = self._work(solution, self._items[pipe.recv()])
-                    pipe.send((result, process.ask("take_ticks")))
+                    pipe.send((result, process.ask("take_seconds")))
             finally:
                 signal.signal(signal.SIGTERM, signal.SIG_IGN)  # nothing may interrupt the ending of the solution

@@ -68,11 +68,11 @@ class Worker:
         self._guards.printed.clear()
         return answer
 
-    def take_ticks(self) -> int:
-        return self._guards.take_ticks()
+    def take_seconds(self) -> float:
+        return self._guards.take_seconds()
 
-    def charge(self, ticks: int) -> bool:
-        return self._guards.charge(ticks)
+    def charge(self, seconds: float) -> bool:
+        return self._guards.charge(seconds)
 
     def changed_globals(self) -> list[str]:
         return sorted({note for _, modules in self._hosts.values() for note in modules.changed_globals()})

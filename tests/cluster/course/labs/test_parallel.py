@@ -69,3 +69,12 @@ def test_the_cpu_of_all_workers_counts_against_one_limit():
 
     with SolutionProcess(2) as process, pytest.raises(OutOfCpuError):
         list(parallel.in_order(replace(solution(process, "1"), jobs=3), work, range(18)))
+
+
+def test_cpu_is_counted_even_if_no_tick_comes(process):
+    code = "import os, signal\nsignal.setitimer(signal.ITIMER_PROF, 0)\nend = os.times().user + 0.1\n"
+    code += "while os.times().user < end: sum(range(9999))\nclass Client: pass"
+    slow = solution(process, "1")
+    process.ask("begin", {"once.py": code}, [])
+    Simulation(slow, "once", 0, None).start("client", ClientShell).boot()
+    assert process.ask("take_seconds") >= 0.08
