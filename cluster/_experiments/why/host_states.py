@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import Causes
 from cluster._experiments.why.chain import Link, State, derived
@@ -31,6 +33,9 @@ def role_state(causes: Causes, role: str, at: float) -> State:
     if at > takeover.time and (waits := causes.blocked(takeover.host, at)):
         is_new = at < takeover.time + BRIEF
         return State(f"{leads}, but cannot write", [causes.decided(takeover)] if is_new else [], waits)
+    earlier = causes.indexes.decisions.last(role, math.nextafter(takeover.time, -math.inf), *TAKEOVERS)
+    if earlier is not None and earlier.host == takeover.host:
+        leads += " again, after it had stopped leading"
     return State(leads, [causes.decided(takeover)])
 
 

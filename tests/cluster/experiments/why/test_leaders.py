@@ -85,6 +85,12 @@ def test_a_lease_moves_because_its_holder_could_not_renew_it():
     assert len([line for line in logged if "became leader" in line]) == 1
 
 
+def test_a_leader_that_succeeds_itself_leads_again():
+    _, explainer = played(fault("kill", "store-0", lasting=0.5), shape=replace(STORE, masters=1))
+    headline = "store-0 leads the store again, after it had stopped leading because store-0 was killed."
+    assert explainer.explain("leader:store").headline == headline
+
+
 def test_without_a_quorum_every_wait_leads_to_the_dead_members_and_is_noted_once():
     kill = fault("kill", ["store-0", "store-1"], lasting=12.0)
     run, explainer = played(kill, shape=SMALL_CLUSTER, workload="objects", seconds=22.0)
