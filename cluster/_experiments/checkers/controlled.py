@@ -25,7 +25,7 @@ class ControlRun:
 class ControlResult:
     """A check or an await is "tested" if it has failed on one of its controls, and "untested" if it has held on all.
 
-    `reason` says why it is "uncontrolled"."""
+    `reason` says why no control decides. It is then "uncontrolled", or "untested" if nothing else has failed."""
 
     check: str
     outcome: ControlOutcome

@@ -22,7 +22,7 @@ class Control:
     tests: str
     apply: Callable[[Scenario], Scenario] = field(compare=False)
     decides: bool = True
-    """Otherwise the experiment may rightly be about something else, and keeps its verdict if the check holds."""
+    """Otherwise the experiment may rightly be about something else, and keeps its verdict if another control fails."""
 
     def folder(self, seed: int) -> str:
         """Returns where its run is recorded, relative to the experiment's folder."""

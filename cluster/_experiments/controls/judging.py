@@ -8,7 +8,7 @@ from dataclasses import replace
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import COULD_NOT_START, Finding, Verdict
 from cluster._experiments.checkers.controlled import ControlResult, ControlRun
-from cluster._experiments.controls.choice import control_of_variant, controls_of, why_none
+from cluster._experiments.controls.choice import control_of_variant, controllable, controls_of, why_none
 from cluster._experiments.controls.claims import Claim, claims
 from cluster._experiments.controls.control import Control
 from cluster._experiments.controls.unused import unused_mechanisms
@@ -37,11 +37,22 @@ def controlled(scenario: Scenario, run: Run, green: Verdict, play: Play) -> Verd
 
 def with_controls(verdict: Verdict, results: Sequence[ControlResult]) -> Verdict:
     verdict = replace(verdict, controls=tuple(results))
-    untested = [result for result in results if result.outcome == "untested"]
-    if not untested:
+    has_failed = _has_failed(verdict, results)
+    lacking = [result for result in results if result.outcome == "untested"]
+    if not has_failed:
+        lacking += [result for result in results if result.outcome == "undecided"]
+    if not lacking:
         return verdict
-    more = f"; and {len(untested) - 1} more" if untested[1:] else ""
-    return _unknown(verdict, f"{untested[0].check}: it {next(predicates(untested[0]))}{more}")
+    first = max(lacking, key=lambda result: bool(result.runs))
+    more = f"; and {len(lacking) - 1} more" if lacking[1:] else ""
+    reason = f"{first.check}: it {next(predicates(first, details=False))}{more}"
+    return _unknown(verdict, reason if has_failed else f"no check was shown able to fail; {reason}")
+
+
+def _has_failed(verdict: Verdict, results: Sequence[ControlResult]) -> bool:
+    """Returns whether some check has failed on a control, or in the run itself because the scenario expects that."""
+    is_expected = any(result.expected == "violated" for result in verdict.results)
+    return is_expected or any(result.outcome == "tested" for result in results)
 
 
 def with_controls_of(recorded: Verdict | None, verdict: Verdict) -> Verdict:
@@ -57,19 +68,33 @@ def _unknown(verdict: Verdict, reason: str) -> Verdict:
     return replace(verdict, outcome="unknown", reason=reason, missing="control", risk=None)
 
 
+def _as_deciding(result: ControlResult) -> ControlResult:
+    if result.outcome != "uncontrolled":
+        return result
+    has_held = all(run.said == "ok" for run in result.runs)
+    return replace(result, outcome="untested" if has_held else "undecided")
+
+
 class ControlJudge:
     """Plays each control at most once with each seed, however many claims have it."""
 
     def __init__(self, scenario: Scenario, run: Run, verdict: Verdict, play: Play) -> None:
         self._scenario = scenario
         self._run = run
+        self._verdict = verdict
         self._play = play
         self._claims = claims(scenario, run, verdict)
         self._found: dict[tuple[str, int], dict[str, Finding]] = {}
         self._refused: set[str] = set()
 
     def results(self) -> list[ControlResult]:
-        return [self._result(claim) for claim in self._claims]
+        """A claim whose mechanism had no work, or whose controls do not decide, passes only beside one that fails."""
+        results = [self._result(claim) for claim in self._claims]
+        if _has_failed(self._verdict, results):
+            return results
+        due = controllable(self._claims, self._scenario, self._run)
+        due.update(result.check for result in results if result.runs)
+        return [_as_deciding(result) if result.check in due else result for result in results]
 
     def _result(self, claim: Claim) -> ControlResult:
         variants = self._scenario.controls

@@ -1,7 +1,7 @@
 """The controls of the checks of an application's data. From outside, only its syncs and its volumes can be taken away.
 
 An experiment that ends all pods together is about durability, so its checks of lost writes have to fail. One that
-spares a pod may as well be about replication. It keeps its verdict, which says what it does not test.
+spares a pod may as well be about replication. It keeps its verdict if a check fails on another control.
 """
 
 from __future__ import annotations

@@ -20,8 +20,9 @@ OUTCOMES = {"+": "ok", "-": "violated", "?": "unknown"}
 CHECKS = ("lost-writes", "linearizable", "faults-hit")
 
 
-def verdict_with(signs):
-    findings = (Finding(name, OUTCOMES[sign], "its summary") for name, sign in zip(CHECKS, signs + "+", strict=True))
+def verdict_with(signs, about="store"):
+    pairs = zip(CHECKS, signs + "+", strict=True)
+    findings = (Finding(name, OUTCOMES[sign], "its summary", about=about) for name, sign in pairs)
     return Verdict("holds", "", tuple(map(CheckResult, findings)))
 
 
@@ -29,10 +30,11 @@ def verdict_with(signs):
 def judge(monkeypatch):
     """`said` maps "KEY-SEED" to a sign for each of the first two checks. Both hold in all other runs."""
 
-    def judge(said, defaults=(SYNCS,), variants=(), world="sim", complete=True):
+    def judge(said, defaults=(SYNCS,), variants=(), world="sim", complete=True, green=None, **meta):
         monkeypatch.setattr(judging, "controls_of", lambda *_: list(defaults))
         scenario = Scenario("", "", "", checks=tuple(CheckSpec("", name) for name in CHECKS), controls=variants)
-        run, green, played = Run(Meta("", "", world, 0, "raft", 1.0, "", ""), ""), verdict_with("++"), []
+        run = Run(replace(Meta("", "", world, 0, "raft", 1.0, "", ""), **meta), "")
+        green, played = green or verdict_with("++"), []
 
         def play(control, seed):
             played.append(f"{control.key}-{seed}")
@@ -79,7 +81,8 @@ def test_a_later_seed_counts_only_if_the_check_does_not_fail_with_it_anyway(judg
 def test_a_control_that_is_unknown_or_refused_or_cut_short_proves_nothing(judge, signs, complete):
     verdict, [line], played = judge({"syncs-0": signs}, complete=complete)
     assert "proves nothing" in line
-    assert (verdict.status, played) == (0, ["syncs-0"])
+    assert (verdict.status, played) == (2, ["syncs-0"])
+    assert judge({"syncs-0": "-?"})[0].status == 0
     assert bool(verdict.controls[0].runs[0].folder) is (signs != "refused")
 
 
@@ -103,11 +106,25 @@ def test_a_control_that_does_not_decide_is_reported_even_beside_a_variant(judge)
     assert verdict.status == 0
 
 
-def test_a_check_without_a_control_says_so(judge):
-    verdict, _, played = judge({}, ())
-    [line] = control_lines(verdict, details=False)
-    assert line.startswith("lost-writes, linearizable: Each had no control, because in this run")
+@pytest.mark.parametrize(("about", "meta"), [("application", {"runtime": "container"}), ("store", {"engine": "etcd"})])
+def test_a_check_of_a_program_without_switches_holds_and_says_so(judge, about, meta):
+    verdict, [line], played = judge({}, (), world="proc", green=verdict_with("++", about), **meta)
+    assert line.startswith("lost-writes, linearizable: Each had no control, because")
     assert (verdict.status, played) == (0, [])
+
+
+@pytest.mark.parametrize("defaults", [(), (replace(SYNCS, decides=False),)], ids=["no work", "not deciding"])
+def test_the_verdict_is_unknown_if_no_check_was_shown_able_to_fail(judge, defaults):
+    verdict, _, _ = judge({}, defaults)
+    assert (verdict.status, verdict.missing) == (2, "control")
+    assert verdict.reason.startswith("no check was shown able to fail; lost-writes: it ")
+    assert judge({"variant-mine-0": "-+"}, defaults, (Variant("mine", ("lost-writes",)),))[0].status == 0
+
+
+def test_an_expected_violation_shows_that_the_experiment_can_fail(judge):
+    first, *others = verdict_with("-+").results
+    green = Verdict("holds", "", (replace(first, expected="violated"), *others))
+    assert judge({}, (), green=green)[0].status == 0
 
 
 def test_unused_mechanisms_come_first_and_leave_the_verdict_green(judge, monkeypatch):
