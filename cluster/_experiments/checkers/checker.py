@@ -183,7 +183,7 @@ class Risk:
     ext4_cuts: int | None = None
     """The power cuts and records with `order: ext4`, if the run has no others."""
     simulated_starts: int | None = None
-    """The simulated pods without a readiness probe that were started after the first fault had begun."""
+    """The simulated pods without a readiness probe or a start time of their own that started after the first fault."""
     writes_during: int | None = None
     """The writes that began and were acknowledged while one fault was in force."""
     ended_pods: int | None = None

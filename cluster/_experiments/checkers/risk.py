@@ -20,6 +20,7 @@ from itertools import accumulate
 from typing import Literal
 
 from cluster._base.cluster_names import in_world
+from cluster._containers.simulated.manifest import manifest_of
 from cluster._experiments.checkers import fairness
 from cluster._experiments.checkers.application import (
     Application,
@@ -264,7 +265,7 @@ class Exposure:
         if self._run.meta.runtime:
             return None
         new = [pod for pod in pods if pod.since >= since and pod.name in self._serving]
-        return sum(not _has_probe(pod) for pod in new) or None
+        return sum(not _states_its_start(pod) for pod in new) or None
 
     def _own_clients(self, operations: Iterable[Operation]) -> int | None:
         own = self._run.meta.own_clients
@@ -431,8 +432,10 @@ def _ended_pods(hazards: Sequence[Hazard]) -> int:
     return len(frozenset[str]().union(*(each.pods for each in hazards if each.ends)))
 
 
-def _has_probe(pod: SeenPod) -> bool:
-    return any(each.get("readinessProbe") or each.get("startupProbe") for each in pod.object["spec"]["containers"])
+def _states_its_start(pod: SeenPod) -> bool:
+    spec = pod.object["spec"]
+    has_probe = any(each.get("readinessProbe") or each.get("startupProbe") for each in spec["containers"])
+    return has_probe or any(manifest_of(spec, each, of_job=False).start_seconds for each in spec["containers"])
 
 
 def _pods(names: Collection[str]) -> str:

@@ -103,7 +103,7 @@ def at_risk(risk: Risk | None) -> str:
         ("{} had been acknowledged when the last fault ended.", risk.writes, "write"),
         ("The clients reached {}.", risk.pods_read, "pod"),
         ("The faults struck {} that served clients.", risk.struck_serving_clients, "pod"),
-        ("The simulator started {} without a readiness probe.", risk.simulated_starts, "pod"),
+        ("The simulator started {} whose manifest has no probe or start time.", risk.simulated_starts, "pod"),
     )
     known = [text.format(counted(count, noun)) for text, count, noun in sentences if count is not None]
     return " ".join([*known, power_cuts(risk)]).rstrip()

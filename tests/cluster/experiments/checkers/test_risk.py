@@ -360,6 +360,15 @@ def test_a_replacement_was_not_spared_and_its_simulated_start_is_named():
     assert (risk.spared_serving, risk.simulated_starts) == (0, 1)
 
 
+@pytest.mark.parametrize(("seconds", "instant"), [("2", None), ("0", 1), ("soon", 1)])
+def test_a_container_that_states_its_start_time_has_not_started_at_once(seconds, instant):
+    new = pod("db-1", "worker-1", "db", **CLAIM)
+    env = [{"name": "CAPSTAN_START_SECONDS", "value": seconds}]
+    new["spec"]["containers"] = [{"name": "db", "image": "x", "env": env}]
+    events = [seen(0, "ADDED", PODS[0]), seen(9, "ADDED", new)]
+    assert judge("set", on("kill", 8, "db-0"), contacts=BOTH, events=events).risk.simulated_starts == instant
+
+
 @pytest.mark.parametrize(("found", "outcome"), [((1,), "ok"), ((1, 9), "violated")])
 def test_phantom_writes_judges_the_lists_of_an_own_client(found, outcome):
     append, look = (("append", "k", 1),), (("r", "k", None),)
