@@ -202,6 +202,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._base.quantiles",
         "cluster._experiments.history",
         "cluster._containers.images.entry_point",
+        "cluster._containers.simulated.manifest",
         "cluster._kubernetes.api",
         "cluster._base.config",
         "cluster._base.errors",

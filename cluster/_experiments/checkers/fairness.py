@@ -24,6 +24,7 @@ from cluster._experiments.checkers.application import (
     without_addons,
 )
 from cluster._experiments.checkers.checker import STORE, Missing
+from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import Window, fault_end, machine_of
 from cluster._experiments.checkers.gaps import Gap, gap
@@ -39,7 +40,6 @@ from cluster._world.faults import POD
 BEYOND_HEALING: tuple[EffectKind, ...] = ("wiped", "damaged")
 """What a fault has done to files stays when it ends."""
 _WRITABLE = ("persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir")
-_MOST_NAMED = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,7 @@ def names_control_plane(run: Run, fault: InjectedFault) -> bool:
     """Returns whether its entry means the control plane. A shape without `of` divides the masters only by default."""
     if fault.did(*ON_CONTROL_PLANE):
         return True
-    if fault.objects or any(name.startswith(POD) for name in fault.targets):
+    if fault.objects or _names_pods(fault):
         return False
     if fault.was("default sides"):
         return fault.was("around the leader")
@@ -142,7 +142,7 @@ def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, s
     if is_calm:
         yield gap("no-hit" if run.strikes else "no-fault")
     elif applications:
-        yield from (*_untouched(run, applications), *_only_addons(run, applications), *_unasked(run, applications))
+        yield from (*_untouched(run, applications), *_unasked(run, applications))
     if store and not is_calm and not touching_store(run, faults):
         yield gap("store-untouched")
     yield from _unjudged(run, subjects, applications)
@@ -160,29 +160,17 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
-    faults = hitting(run)
-    touches = [[touch_of(run, application, fault) for fault in faults] for application in applications]
-    spared = [a for a, own in zip(applications, touches, strict=True) if "pods" not in own]
-    spared = [each for each in spared if not changes_reaching_pods(run, each)]
-    if len(spared) == len(applications):
+    if not any(_on_pods(run, each) or changes_reaching_pods(run, each) for each in applications):
         yield gap("no-pod-touched")
         return
-    yield from (gap("application-untouched", application=each.title) for each in spared)
-    aside = [fault for at, fault in enumerate(faults) if not any(own[at] == "pods" for own in touches)]
-    if aside := [fault for fault in aside if not (fault.may_miss or names_control_plane(run, fault))]:
-        yield gap("fault-elsewhere", faults=_listed(aside))
+    for each in applications:
+        own = without_addons(each)  # a single lookup makes kube-dns a part of an application
+        if not _on_pods(run, own) and not changes_reaching_pods(run, own):
+            yield gap("application-untouched", application=each.title)
 
 
 def _on_pods(run: Run, application: Application) -> list[InjectedFault]:
     return [fault for fault in hitting(run) if touch_of(run, application, fault) == "pods"]
-
-
-def _only_addons(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
-    """A client that looks up one name makes kube-dns a part of its application, wherever that happens to run."""
-    for each in applications:
-        own = without_addons(each)
-        if _on_pods(run, each) and not _on_pods(run, own) and not changes_reaching_pods(run, own):
-            yield gap("only-addons-touched", application=each.title)
 
 
 def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
@@ -211,28 +199,13 @@ def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application])
     judged = {name for application in applications for name in application.workloads}
     if idle := [name for name in subjects.asking_pods if name not in judged]:
         yield gap("answers-unjudged", workloads=", ".join(idle))
-    unasked = (fault for fault in hitting(run) if not _asked_through_api(run, fault))
-    if not run.meta.asks_pods and any(_meets_any_pod(run, subjects, fault) for fault in unasked):
+    is_asked = run.meta.asks_pods or any(event.role == "await" for event in run.moments)
+    if not is_asked and any(map(_names_pods, hitting(run))):
         yield gap("pods-unasked")
 
 
-def _asked_through_api(run: Run, fault: InjectedFault) -> bool:
-    """Returns whether the pods were asked as an operator is: by an apiserver's call, or by a change of an object after
-    the fault whose result was awaited."""
-    if any(
-        link.hit and link.src.startswith("apiserver-") and link.dst.startswith(f"tcp:{POD}") for link in fault.links
-    ):
-        return True
-    changed = min((m.time for m in run.moments if m.role == "change" and m.time >= fault.since), default=math.inf)
-    return any(m.condition and m.condition.subject == "object" and m.time >= changed for m in run.moments)
-
-
-def _meets_any_pod(run: Run, subjects: Subjects, fault: InjectedFault) -> bool:
-    if fault.objects or any(name.startswith(POD) for name in fault.targets):
-        return not fault.objects or any(kind == "Pod" for kind, _ in fault.objects)
-    if not any(map(_is_worker, machines_of(run, fault))):
-        return False  # which spares most runs the inventory
-    return any(not pod.is_addon for pod in pods_under(run, subjects.inventory.pods, fault))
+def _names_pods(fault: InjectedFault) -> bool:
+    return any(kind == "Pod" for kind, _ in fault.objects) or any(name.startswith(POD) for name in fault.targets)
 
 
 def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFault]:
@@ -262,6 +235,4 @@ def hitting(run: Run) -> list[InjectedFault]:
 
 
 def _listed(faults: Sequence[InjectedFault]) -> str:
-    names = list(dict.fromkeys(f"`{fault.name}`" for fault in faults))
-    more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
-    return ", ".join(names[:_MOST_NAMED]) + more
+    return some_names(list(dict.fromkeys(f"`{fault.name}`" for fault in faults)))

@@ -253,7 +253,7 @@ class Grounds:
             operations = operations_read(self._recorded, case.check, case.options)
         if missing := exposure.missing_pods(needs.pods_read) or exposure.missing(operations, needs.stake):
             return missing
-        self.unrisked += exposure.gaps(operations, needs.stake, compares_pods=bool(needs.pods_read))
+        self.unrisked += exposure.gaps(operations, compares_pods=bool(needs.pods_read))
         return None
 
     def _unreal(self, case: _Case) -> Missing | None:

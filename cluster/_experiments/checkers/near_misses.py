@@ -10,14 +10,12 @@ from cluster._experiments.checkers.application import Application, effects_on_po
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.gaps import Gap, gap
-from cluster._experiments.history.effects import ON_LINKS, Effect, EffectKind
+from cluster._experiments.history.effects import Effect, EffectKind
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._kubernetes.api.meta import key_of
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
 from cluster._world.container_rules import container_label
-from cluster._world.faults import OUTSIDE, POD
-from cluster._world.ruleset import is_traffic
 
 _DOWN: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off")
 _DYING = 0.05
@@ -32,33 +30,11 @@ def near_misses(
     """The `faults` have struck the application, whose `operations` a check has judged."""
     cuts = [fault for fault in faults if fault.did("unsynced lost")]
     yield from _quiet_cuts(application, cuts, list(filter(is_acknowledged_write, operations)))
-    divisions = [fault for fault in faults if _divided_replicas(application, fault)]
-    if divisions and all(_cut_off_clients(application, fault) for fault in divisions):
-        yield gap("clients-cut-off-too", fault=divisions[0].name)
     for fault in (fault for fault in faults if not fault.may_miss):
         if server := spared_server(application, fault):
             yield gap("only-sidecar-hit", fault=fault.name, container=server)
-        if _hit_only_probes(application, fault):
-            yield gap("only-probes-hit", fault=fault.name)
         if answer_of_the_dead(run, application, fault, operations):
             yield gap("answered-while-down", fault=fault.name)
-
-
-def _connections_cut(fault: InjectedFault) -> list[tuple[str, str]]:
-    links = fault.links if fault.did("cut") else ()
-    return [(link.src, link.dst.partition(":")[2]) for link in links if link.hit]
-
-
-def _divided_replicas(application: Application, fault: InjectedFault) -> bool:
-    """A pod of another workload may be just a client."""
-    groups = {POD + pod.name: pod.group for pod in application.members}
-    return any(source in groups and groups[source] == groups.get(target) for source, target in _connections_cut(fault))
-
-
-def _cut_off_clients(application: Application, fault: InjectedFault) -> bool:
-    """Clients on several machines may have been on both sides of the cut."""
-    sources = {source for source, target in _connections_cut(fault) if target.removeprefix(POD) in application.pods}
-    return (application.sites or {OUTSIDE}) <= sources
 
 
 def _quiet_cuts(application: Application, cuts: Sequence[InjectedFault], writes: Sequence[Operation]) -> Iterator[Gap]:
@@ -111,11 +87,3 @@ def spared_server(application: Application, fault: InjectedFault) -> str:
 def _serves(container: Mapping[str, Any]) -> bool:
     has_volume = any(mount["mountPath"] != SERVICE_ACCOUNT for mount in container.get("volumeMounts") or ())
     return has_volume or bool(container.get("ports") or container.get("readinessProbe"))
-
-
-def _hit_only_probes(application: Application, fault: InjectedFault) -> bool:
-    """A connection from a machine without clients is that of a kubelet."""
-    sources = {link.src for link in fault.links if link.hit and is_traffic(link.dst)}
-    if not sources or not fault.did(*ON_LINKS):
-        return False
-    return not any(name == OUTSIDE or name.startswith(POD) or name in application.sites for name in sources)

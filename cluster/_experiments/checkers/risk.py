@@ -6,8 +6,7 @@ A *hazard* is a fault or a change of the timeline that struck the subject. It pu
 2. A write had been acknowledged by the time that it ended. A check of the order of operations is also at risk through
    the answers that follow its start, unless it ended all serving pods: they then only start afresh.
 
-One such hazard is enough for an ok, and the verdict on an application names the idle ones as not tested. Without any
-hazard this module objects to nothing, because `fairness.py` says that the subject was spared.
+One such hazard is enough for an ok. Without any, `fairness.py` says that the subject was spared.
 """
 
 from __future__ import annotations
@@ -53,7 +52,7 @@ _OPENING = 1.0
 """A client sends its first request within so many seconds after it has connected."""
 
 Idleness = Literal["fault-on-idle-pods", "fault-too-early", "fault-too-late"]
-"""Why a hazard has put nothing at risk, as the key of a gap."""
+"""Why a hazard has put nothing at risk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +64,6 @@ class Hazard:
     until: float
     pods: frozenset[str] = frozenset()
     ends: bool = False
-    may_miss: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,43 +150,17 @@ class Exposure:
 
     # ── what a verdict says ──────────────────────────────────────────────────────────────────────────────────
 
-    def gaps(self, operations: Iterable[Operation], stake: Stake, *, compares_pods: bool) -> Iterator[Gap]:
+    def gaps(self, operations: Iterable[Operation], *, compares_pods: bool) -> Iterator[Gap]:
         """Yields each thing that the ok of a check of these operations seems to cover, and does not."""
         if self._application is None:
             return
-        operations = list(operations)
-        yield from near_misses(self._run, self._application, self._struck, operations)
-        for span in self._spans(operations).values():
-            for hazard in self.hazards:
-                why = None if hazard.may_miss else self._idleness(hazard, span, stake)
-                if why:
-                    yield gap(why, fault=hazard.name)
+        yield from near_misses(self._run, self._application, self._struck, list(operations))
         if compares_pods and len(self._read_at_last) == 1:
             yield gap("one-replica-read", pod=_pods(self._read_at_last))
-        if reboots := self._reboots_with_volumes():
-            yield gap("unsynced-kept", fault=reboots[0].name)
-        yield from self._only_graceful_ends()
-        if missed := [each for each in self._run.strikes if each.error or each.proof == "nothing to hit"]:
-            yield gap("fault-missed", faults=some_names([f"`{each.name}`" for each in missed]))
         last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
         for fault in self._struck:
             if fault.did(*_HARMING_FILES) and not fault.may_miss and fault.since > last_end:
                 yield gap("no-restart", fault=fault.name)
-
-    def _only_graceful_ends(self) -> Iterator[Gap]:
-        """A program that is asked to stop may save its data, and one that crashes cannot."""
-        if any(fault.did("ended", "containers ended") or fault.was("without grace") for fault in self._struck):
-            return
-        if ending := next((hazard for hazard in self.hazards if hazard.ends), None):
-            yield gap("no-crash", fault=ending.name)
-
-    def _reboots_with_volumes(self) -> list[InjectedFault]:
-        """Returns the faults that look like a loss of power and are none, unless another one was."""
-        if self._application is None or any(fault.did("unsynced lost") for fault in self._struck):
-            return []
-        with_volumes = {pod.name for pod in self._application.members if fairness.has_volume(pod)}
-        reboots = (fault for fault in self._struck if fault.did("containers ended") and not fault.did("wiped"))
-        return [fault for fault in reboots if not with_volumes.isdisjoint(self._pods_of(fault))]
 
     def risk(self) -> Risk | None:
         """Returns what was at risk, or None if nothing struck the subject or it had no clients."""
@@ -318,7 +290,7 @@ class Exposure:
         kinds = {kind for kind, _ in fault.objects}
         spares_processes = bool(kinds) and kinds <= _BESIDE_PODS
         ends = fault.did(*_ENDING) and not spares_processes
-        return Hazard(fault.name, fault.since, until, self._pods_of(fault), ends, fault.may_miss)
+        return Hazard(fault.name, fault.since, until, self._pods_of(fault), ends)
 
     def _end_of_effects(self, fault: InjectedFault) -> float:
         """The targets of a fault may come back one by one, and those count that served the clients."""

@@ -1,4 +1,4 @@
-"""Finds the workloads of own clients whose data no check judges, or whose losses or stale reads all would miss."""
+"""Finds the workloads of own clients whose data no check judges, or whose losses all would miss."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from cluster._experiments.checkers.checker import Check, Needs
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.history.crash_states import sweeps_in
-from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.history.run import Run
 
 
@@ -22,8 +21,6 @@ def unjudged_data(run: Run, applications: Sequence[Application], checks: Sequenc
     for workload in writing:
         if key := _gap(run, workload, needs):
             gaps.setdefault(key, []).append(workload)
-        if _could_replicas_lag(run, applications) and _misses_stale_reads(run.meta.own_clients[workload], needs):
-            gaps.setdefault("stale-reads-unjudged", []).append(workload)
     for sweep in sweeps_in(run.finals):
         if not sweep.sees_losses:
             gaps.setdefault("losses-unjudged", []).extend(sweep.may_lose or sweep.workloads)
@@ -38,19 +35,6 @@ def _gap(run: Run, workload: str, needs: Sequence[Needs]) -> str:
         return "data-unjudged"
     sees_losses = has_own_check or any(each.sees_losses for each in reading)
     return "losses-unjudged" if _has_taken_data(run) and not sees_losses else ""
-
-
-def _could_replicas_lag(run: Run, applications: Sequence[Application]) -> bool:
-    has_replicas = any(len(application.pods) > 1 for application in applications)
-    return has_replicas and any(fault.did(*ON_LINKS, "stopped") for fault in run.strikes)
-
-
-def _misses_stale_reads(type: str, needs: Sequence[Needs]) -> bool:
-    """Other types have one check each, which judges all of their reads."""
-    reading = [each for each in needs if type in each.clients]
-    if type not in ("register", "append") or not reading or any(each.any_workload for each in needs):
-        return False
-    return not any(each.stake == "operations" and each.sees_losses for each in reading)
 
 
 def _has_taken_data(run: Run) -> bool:

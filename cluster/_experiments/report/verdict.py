@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from dataclasses import fields as fields_of
 from pathlib import Path
@@ -14,7 +14,7 @@ from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Risk, Verdict
 from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun, UnusedMechanism
-from cluster._experiments.checkers.gaps import Gap, gap
+from cluster._experiments.checkers.gaps import WORDS, gap
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.power import VolumeLoss
 
@@ -185,10 +185,11 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
     subject = _read_subject(fields, place)
     if not subject and outcome == "unknown" and reason.startswith(f"{COULD_NOT_START}: "):
         subject["missing"] = "start"  # earlier releases said it only in words
-    more = {"untested": untested, "losses": _read_losses(fields.get("losses") or (), place), **subject}
-    more["controls"] = _read_controls(fields.get("controls") or (), f"{place}: controls")
-    more["unused"] = _read_unused(fields.get("unused") or (), f"{place}: unused")
-    more["gaps"] = _read_gaps(fields.get("gaps") or (), place)
+    more = {"untested": untested, "losses": _rows(fields, "losses", _read_loss, place), **subject}
+    more["controls"] = _rows(fields, "controls", lambda row: _read_control(row, f"{place}: controls"), place)
+    more["unused"] = _rows(fields, "unused", lambda row: UnusedMechanism(**row), place)
+    gaps = _rows(fields, "gaps", lambda row: gap(str(row["key"]), **row["facts"]), place)
+    more["gaps"] = tuple(each for each in gaps if each.key in WORDS)  # `untested` has those of other releases too
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
     return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
 
@@ -202,39 +203,21 @@ def _read_risk(data: Any, place: str) -> Risk:
     return Risk(**counts)
 
 
-def _read_controls(rows: Any, place: str) -> tuple[ControlResult, ...]:
-    results = []
+def _rows(fields: Mapping[str, Any], name: str, read: Callable[[Any], Any], place: str) -> tuple[Any, ...]:
     try:
-        for row in rows:
-            runs = tuple(
-                ControlRun(**{**run, "said": _word(run, "said", CHECK_OUTCOMES, place)}) for run in row["runs"]
-            )
-            _word(row, "outcome", get_args(ControlOutcome), place)
-            results.append(ControlResult(str(row["check"]), row["outcome"], runs, str(row["reason"])))
+        return tuple(map(read, fields.get(name) or ()))
     except (AttributeError, KeyError, TypeError):
-        raise UsageError("this is not a list of checks with their control runs", place=place) from None
-    return tuple(results)
+        raise UsageError(f"{name} is not a list of objects with the right fields", place=f"{place}: {name}") from None
 
 
-def _read_unused(rows: Any, place: str) -> tuple[UnusedMechanism, ...]:
-    try:
-        return tuple(UnusedMechanism(**row) for row in rows)
-    except TypeError:
-        raise UsageError("this is not a list of mechanisms with their reasons", place=place) from None
+def _read_control(row: Any, place: str) -> ControlResult:
+    runs = tuple(ControlRun(**{**run, "said": _word(run, "said", CHECK_OUTCOMES, place)}) for run in row["runs"])
+    _word(row, "outcome", get_args(ControlOutcome), place)
+    return ControlResult(str(row["check"]), row["outcome"], runs, str(row["reason"]))
 
 
-def _read_gaps(rows: Any, place: str) -> tuple[Gap, ...]:
-    try:
-        return tuple(gap(str(row["key"]), **row["facts"]) for row in rows)
-    except (KeyError, TypeError):
-        raise UsageError("gaps is not a list of keys with their facts", place=f"{place}: gaps") from None
-
-
-def _read_losses(rows: Any, place: str) -> tuple[tuple[str, VolumeLoss], ...]:
-    try:
-        return tuple((row["fault"], VolumeLoss.from_data({k: row[k] for k in row if k != "fault"})) for row in rows)
-    except (KeyError, TypeError):
-        raise UsageError("losses is not a list of volumes with their files", place=f"{place}: losses") from None
+def _read_loss(row: Any) -> tuple[str, VolumeLoss]:
+    return row["fault"], VolumeLoss.from_data({k: row[k] for k in row if k != "fault"})
 
 
 def _texts(data: Any) -> tuple[str, ...]:

@@ -69,9 +69,6 @@ def _why_no_data_at_risk(run, checks):
         return "no write was acknowledged in time to be lost"
     if "replicas-agree" in checks and len({each.pod for each in run.contacts if each.workload} & used) < 2:
         return "one pod was compared with itself"
-    has_disk = any(event.kind == "PersistentVolumeClaim" for event in run.events)
-    if has_disk and all(each.did("containers ended") and not each.did("unsynced lost", "wiped") for each in harmful):
-        return "a machine went down and kept what was not synced"
     return ""
 
 

@@ -121,15 +121,11 @@ def test_a_partition_strikes_the_pods_whose_connections_it_has_hit():
     assert judge("set", cut, contacts=[asks("db-0"), dials("db-1", "db-2")]).missing == "risk"
 
 
-def test_an_idle_fault_is_named_beside_one_that_risked_something():
+def test_an_idle_fault_is_counted_beside_one_that_risked_something():
     idle, real = on("pause", 8, "db-2"), on("kill", 8, "db-0")
     verdict = judge("set", idle, real)
-    assert (verdict.outcome, gap_keys(verdict)) == (
-        "holds",
-        ("fault-on-idle-pods",),
-    )
+    assert verdict.outcome == "holds"
     assert (verdict.risk.struck_serving_clients, verdict.risk.struck_idle) == (1, 1)
-    assert gap_keys(judge("set", replace(idle, may_miss=True), real)) == ()
 
 
 def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
@@ -178,11 +174,11 @@ def test_replicas_agree_only_if_the_final_reads_reached_two_pods(contacts, are_t
 
 def test_a_machine_that_kept_what_was_not_synced_has_not_tested_syncs():
     reboot = strike("restart", 8, 9, "worker-0", losses=(), on_containers=True)
-    for kept in (reboot, power_cut(unsynced="kept", spared="untracked")):
+    for kept in (reboot, on("delete", 8, "db-0"), power_cut(unsynced="kept", spared="untracked")):
         verdict = judge("set", kept)
         assert (verdict.outcome, verdict.risk.unsynced_bytes) == ("holds", None)
-        assert gap_keys(verdict) == ("unsynced-kept",)
-        assert gap_keys(judge("set", kept, power_cut(10, bytes=1))) == ()
+        assert at_risk(verdict.risk).endswith("No power cut tested the syncs.")
+        assert at_risk(judge("set", kept, power_cut(10, bytes=1)).risk).endswith("took 1 unsynced byte.")
 
 
 @pytest.mark.parametrize("way", ["wipe", "flip"])
@@ -237,22 +233,14 @@ def killing(container):
     )
 
 
-def cutting(source):
-    return on("partition", 8, "db-0", name="it", links=(LinkCount(source, "tcp:pod/default/db-0", 1, 0),))
-
-
 @pytest.mark.parametrize(
     ("fault", "parts", "key"),
     [
         (killing("logs"), with_sidecar(), "only-sidecar-hit"),
         (killing("db"), with_sidecar(), ""),
-        (cutting("worker-0"), {}, "only-probes-hit"),
-        (cutting("outside"), {}, ""),
         (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no-restart"),
         (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
         (on("disk", 8, "db-0", name="it", args={"way": "lie"}), {}, "no-restart"),
-        (on("delete", 8, "db-0", name="it"), {}, "no-crash"),
-        (on("delete", 8, "db-0", name="it", args={"grace": 0}), {}, ""),
         (
             power_cut(bytes=1),
             {"moments": [TimelineEvent(3, "", "a.yaml:9", role="left out")]},
@@ -264,23 +252,6 @@ def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, 
     verdict = judge("set", fault, **parts)
     assert verdict.outcome == "holds"
     assert gap_keys(verdict) == ((key,) if key else ())
-
-
-@pytest.mark.parametrize(
-    ("senders", "is_named"),
-    [
-        ([("pod/default/db-1", "outside")], True),
-        ([("pod/default/db-1", "worker-0")], False),
-        ([("outside",)], False),
-        ([("pod/default/tools-0", "outside")], False),
-        ([("pod/default/db-1", "outside"), ("pod/default/db-1",)], False),
-    ],
-)
-def test_a_cut_between_pods_says_if_no_client_could_ask_behind_it(senders, is_named):
-    links = [tuple(LinkCount(name, "tcp:pod/default/db-0", 1, 0) for name in names) for names in senders]
-    cuts = [on("isolate", 8 + 2 * n, "db-0", name="it", links=each) for n, each in enumerate(links)]
-    untested = gap_keys(judge("set", *cuts, contacts=(*BOTH, asks("tools-0"))))
-    assert untested == (("clients-cut-off-too",) if is_named else ())
 
 
 @pytest.mark.parametrize(("found", "is_named"), [((), True), ((1,), False)])
@@ -393,11 +364,6 @@ def test_a_cut_that_took_nothing_says_if_it_gave_a_late_sync_its_time(acknowledg
     assert untested == ((key,) if key else ())
 
 
-def test_a_fault_that_may_miss_is_named_if_it_has():
-    missed = on("poweroff", 9, "db-9", name="it", may_miss=True, proof="nothing to hit")
-    assert gap_keys(judge("set", on("kill", 8, "db-0"), missed)) == ("fault-missed",)
-
-
 def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
     counting = [ManualCheckRequest("availability")]
     assert "data-unjudged" in gap_keys(evaluate(database("set", power_cut()), counting))
@@ -411,20 +377,6 @@ def test_a_check_that_cannot_notice_a_loss_does_not_stand_for_one_that_can(check
     verdict = judge(check, power_cut(bytes=5), contacts=BOTH)
     assert verdict.outcome == "holds"
     assert gap_keys(verdict) == (() if sees_losses else ("losses-unjudged",))
-
-
-@pytest.mark.parametrize(
-    ("action", "checks", "is_named"),
-    [
-        ("pause", ["lost-writes", "phantom-writes"], True),
-        ("pause", ["lost-writes", "linearizable"], False),
-        ("kill", ["lost-writes"], False),
-    ],
-)
-def test_a_verdict_says_if_no_check_judges_the_reads_of_a_replica_that_lagged(action, checks, is_named):
-    verdict = evaluate(database("register", on(action, 8, "db-0")), list(map(ManualCheckRequest, checks)))
-    assert verdict.outcome == "holds"
-    assert gap_keys(verdict) == (("stale-reads-unjudged",) if is_named else ())
 
 
 @pytest.mark.parametrize(("since", "is_named"), [(15.5, True), (8, False)])

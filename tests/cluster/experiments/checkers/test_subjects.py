@@ -106,7 +106,7 @@ FAULTS = {
     "a dependency": (fault("kill", "pod/default/db-0"), True, "holds", ()),
     "its connection": (cut(("pod/default/web-0", "tcp:pod/default/db-0", 1, 0)), True, "holds", ()),
     "its lookups": (fault("dns", "pod/default/web-0"), True, "holds", ()),
-    "a drain": (fault("drain", "worker-0"), True, "holds", ("no-crash",)),
+    "a drain": (fault("drain", "worker-0"), True, "holds", ()),
     "its ConfigMap": (fault("delete", objects=(("ConfigMap", "default/settings"),)), True, "holds", ()),
     "its kubelet": (fault("kill", "kubelet-0"), True, "holds", ("no-pod-touched",)),
     "the store's leader": (fault("kill", "store-1"), False, "holds", ("no-pod-touched",)),
@@ -146,15 +146,9 @@ def test_a_run_without_a_fault_is_a_measurement_and_a_rollout_is_an_experiment(c
     assert (verdict.outcome, gap_keys(verdict)) == ("holds", (*untested, NO_DATA))
 
 
-def test_a_fault_that_missed_is_named_beside_one_that_touched():
+def test_a_fault_that_missed_does_not_matter_beside_one_that_touched():
     verdict = evaluate(shop(fault("kill", "pod/default/db-0"), fault("pause", "pod/other/agent-0")), [AVAILABLE])
-    assert (verdict.outcome, gap_keys(verdict)) == ("holds", (NO_DATA, "fault-elsewhere"))
-
-
-def test_a_fault_that_may_miss_is_not_named_beside_one_that_touched():
-    touching, aside = fault("kill", "pod/default/db-0"), fault("kill", "pod/other/agent-0")
-    assert untested(shop(touching, aside)) != ()
-    assert untested(shop(touching, replace(aside, may_miss=True))) == ()
+    assert (verdict.outcome, gap_keys(verdict)) == ("holds", (NO_DATA,))
 
 
 def untested(case, check=AVAILABLE):
@@ -195,7 +189,7 @@ def test_a_fault_on_kube_dns_alone_is_named():
     objects = [*OBJECTS, pod("kube-dns-0", "worker-2", namespace="kube-system")]
     contacts = [*CONTACTS, contact("kube-system/kube-dns-0", service="kube-system/kube-dns")]
     case = shop(fault("poweroff", "worker-2"), objects=objects, contacts=contacts)
-    assert untested(case) == ("only-addons-touched",)
+    assert untested(case) == ("application-untouched",)
 
 
 def test_latency_alone_does_not_vouch_for_requests_that_failed():

@@ -79,13 +79,14 @@ def fault(action, target="pods:app=db"):
     return {action: target, "for": "300ms", "blocking": True}
 
 
-def play(folder, document):
+def play(folder, document, status=0):
     """Returns the screen, and what each check has said on each of its controls."""
     shutil.copy(PROGRAM, folder)
     (folder / "db.yaml").write_text(json.dumps(document))
     words = "run", "db.yaml", "--control", "--no-report", "--out", "run"
-    screen = " ".join(Shell(folder).run(*words).split())
+    screen = " ".join(Shell(folder).attempt(*words).out.split())
     _, verdict = run_directory.load(folder / "run")
+    assert verdict.status == status, screen
     return screen, {(result.check, run.control): run.said for result in verdict.controls for run in result.runs}
 
 
@@ -131,8 +132,8 @@ def test_a_kill_tests_the_volumes_and_says_that_it_does_not_test_syncs(tmp_path)
     assert "does not test syncs" in screen
 
 
-def test_a_power_cut_of_one_replica_holds_and_says_that_it_does_not_test_syncs(tmp_path):
-    screen, said = play(tmp_path, scenario([fault("poweroff", "pod:db-1")], ["set", "replicas-agree"], pods=2))
+def test_a_power_cut_of_one_replica_is_unknown_and_says_that_it_does_not_test_syncs(tmp_path):
+    screen, said = play(tmp_path, scenario([fault("poweroff", "pod:db-1")], ["set", "replicas-agree"], pods=2), 2)
     assert "(no pod lost its volume)" in screen
     assert said == {("set", "volume-syncs"): "ok"}
     assert "does not test syncs" in screen

@@ -105,12 +105,13 @@ def test_struck_pods_are_counted_and_an_instant_start_is_not_real(startup):
 
 
 def test_gaps_are_stored_with_their_keys():
-    verdict = Verdict("holds", "", (PASSED,), gaps=(gap("no-crash", fault="drain"),))
+    verdict = Verdict("holds", "", (PASSED,), gaps=(gap("no-restart", fault="drain"),))
     data = json.loads(json.dumps(to_data(verdict)))
-    assert data["gaps"] == [{"key": "no-crash", "facts": {"fault": "drain"}}]
+    assert data["gaps"] == [{"key": "no-restart", "facts": {"fault": "drain"}}]
     assert from_data(data) == verdict
+    assert from_data(data | {"gaps": [*data["gaps"], {"key": "of-another-release", "facts": {}}]}) == verdict
     with pytest.raises(UsageError, match="gaps"):
-        from_data(data | {"gaps": ["no-crash"]})
+        from_data(data | {"gaps": ["no-restart"]})
 
 
 def test_the_reference_has_the_keys_in_the_order_of_their_ranks():

@@ -15,7 +15,7 @@ from cluster._experiments.history.run import ContainerLog, ObjectEvent, Timeline
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.condition import parse
-from tests.cluster.experiments.checkers.runs import gap_keys, op, read, run, run_check, strike, write
+from tests.cluster.experiments.checkers.runs import op, read, run, run_check, strike, write
 
 OWN = {"workload": "db"}
 DB = "pod/default/db-0"
@@ -204,21 +204,20 @@ def test_a_swap_from_an_older_value_proves_a_loss(history, left, lost, judged):
     ],
 )
 @pytest.mark.parametrize(
-    ("faults", "outcome", "is_idle"),
+    ("faults", "outcome"),
     [
-        ([], "ok", False),
-        ([(3, 3)], "unknown", False),
-        ([(3, 3), (7, 8)], "ok", True),
-        ([(3, 6)], "ok", False),
-        ([(3, None)], "ok", False),
-        ([(7, 7)], "ok", False),
+        ([], "ok"),
+        ([(3, 3)], "unknown"),
+        ([(3, 3), (7, 8)], "ok"),
+        ([(3, 6)], "ok"),
+        ([(3, None)], "ok"),
+        ([(7, 7)], "ok"),
     ],
 )
-def test_no_loss_is_ok_only_for_writes_that_were_exposed_to_a_fault(type, history, faults, outcome, is_idle):
+def test_no_loss_is_ok_only_for_writes_that_were_exposed_to_a_fault(type, history, faults, outcome):
     case = own(type, *history, strikes=[strike("kill", *each, DB) for each in faults])
     verdict = evaluate(case, [ManualCheckRequest("lost-writes")])
     finding = verdict.results[0].finding
-    assert ("fault-too-early" in gap_keys(verdict)) == is_idle
     assert finding.outcome == outcome
     remedy = "before `kill it` ended at 3.0 s; put `await: operations of db ok >= 100` before it"
     assert (remedy in finding.summary) == (outcome == "unknown")
