@@ -292,3 +292,28 @@ def test_messages_of_a_host_that_a_fault_kills_arrive(directory: Path) -> None:
         await world.remove("doomed")
 
     play(directory, scenario)
+
+
+@pytest.mark.parametrize("part", ["host.ProcDisk", "transport.curve_auth.SocketAuth"])
+def test_a_world_closes_after_a_host_could_only_be_built_in_half(
+    directory: Path, monkeypatch: pytest.MonkeyPatch, part: str
+) -> None:
+    terminate, left_open = zmq.Context.term, []
+
+    def fail(*args: Any, **options: Any) -> None:
+        raise OSError("too many open files")
+
+    def terminate_without_waiting(context: zmq.Context[Any]) -> None:
+        left_open.append([each for each in context._sockets if not each.closed])
+        for each in left_open[-1]:
+            each.close(0)
+        terminate(context)
+
+    async def join(world: ProcWorld) -> None:
+        await world.join(part, "master-1")
+
+    monkeypatch.setattr(f"cluster._world.proc.{part}", fail)
+    monkeypatch.setattr(zmq.Context, "term", terminate_without_waiting)
+    with pytest.raises(OSError, match="too many open files"):
+        play(directory, join)
+    assert left_open == [[]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 import time
 from collections.abc import Callable, Mapping
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -103,7 +103,18 @@ class HostHandle:
 def build_host(
     network: NetworkState, settings: Mapping[str, Any], auth: CurveAuth, log_event: EventHook | None = None
 ) -> HostHandle:
-    """`settings`: those of `Supervisor.host_settings`. The loop must be running."""
+    """`settings`: those of `Supervisor.host_settings`. The loop must be running.
+
+    After an error only `network` is still open, so that the caller can report it."""
+    with ExitStack() as opened:
+        handle = _open_host(opened, network, settings, auth, log_event)
+        opened.pop_all()
+    return handle
+
+
+def _open_host(
+    opened: ExitStack, network: NetworkState, settings: Mapping[str, Any], auth: CurveAuth, log_event: EventHook | None
+) -> HostHandle:
     name, boot, seed = settings["name"], settings["boot"], settings["seed"]
     network.configure(settings)
     where = settings["journal"]
@@ -116,13 +127,16 @@ def build_host(
         on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
         reasons=ReasonFile(where["reasons"]) if where.get("reasons") else None,
     )
+    opened.callback(journal.close)
     keys = KeyPair.read(Path(settings["key"])) if settings.get("key") else None
     bus = ZmqBus(auth, BusOptions(name, boot, seed, keys, settings.get("batch", False)), network, journal)
+    opened.callback(bus.close)
     network.attach(bus.loop)
     journal.attach(bus.loop)
     scope = (network.rules, name, settings["machine"], network.time)
     disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"), bus.hindrances, network.disabled)
     disk = ProcDisk(Path(settings["data"]), in_thread=settings["sync_in_thread"], rules=disk_faults)
+    opened.callback(disk.close)
 
     def note(event: str, data: Mapping[str, Any]) -> None:
         bus.note(event, dict(data))

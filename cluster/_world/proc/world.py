@@ -216,11 +216,11 @@ class ProcWorld:
             raise UsageError(text, remedy="use kubectl on the node, or call this outside of `run-on`", status=1)
         sock = socket.socket(socket.AF_UNIX)
         sock.setblocking(False)
+        network = NetworkState(sock, on_end=lambda: self._supervisor_gone(name))
         loop = asyncio.get_running_loop()
         try:
             await loop.sock_connect(sock, str(self.layout.control))
             await loop.sock_sendall(sock, encode_frame({"op": "join", "req": 1, "name": name, "machine": machine}))
-            network = NetworkState(sock, on_end=lambda: self._supervisor_gone(name))
             answer = await StandstillWatch(sock).wait(loop.create_task(network.receive_settings_async()))
             if "error" in answer:
                 raise error_from(answer["error"])
@@ -228,7 +228,7 @@ class ProcWorld:
                 self._auth = CurveAuth()
             handle = build_host(network, answer["ok"], self._auth)
         except BaseException:
-            sock.close()
+            network.close()
             raise
         self._joined_hosts[name] = handle
         return handle.host

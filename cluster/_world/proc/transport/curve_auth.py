@@ -120,14 +120,14 @@ class CurveAuth:
         self._on_requests()  # sending may have consumed the signal of new requests
 
     def close(self) -> None:
-        """Call it after all its sockets are closed. Waits for messages that linger."""
+        """Call it after all its buses are closed. Waits for messages that linger."""
         if self._timer is not None:
             self._timer.cancel()
         if self._zap is not None:
             asyncio.get_running_loop().remove_reader(self._fd)
             self._zap.close(0)
             self._zap = None
-        self.context.term()
+        self.context.destroy()  # `term` would wait for ever for a socket of a bus that was only half built
 
 
 class SocketAuth:
