@@ -101,16 +101,23 @@ def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tm
         assert "After a power cut, the program no longer starts." in text
         assert "the image python:3.12-slim, and runs `python3 -S /app/store.py header-first`" in text
 
-    # The bundles of earlier releases lack these fields.
-    data = json.loads((bundle / "finding.json").read_text())
-    del data["programs"], data["headline"], data["kind"]
-    (bundle / "finding.json").write_text(json.dumps(data))
     shell, replay = Shell(tmp_path), bundle / "replay.yaml"
     assert "pods:a=db" in replay.read_text()
     assert "no longer starts" in shell.run("run", "sent/replay.yaml", "--no-report", status=1)
     mended = replay.read_text().replace('sys.exit("error: the header counts', 'self.end = PAGE + length; print("', 1)
     replay.write_text(mended)
     assert "recovered from the bundle's state" in shell.run("run", "sent/replay.yaml", "--no-report", "--details")
+
+
+def test_a_bundle_of_an_earlier_release_is_replayed(tmp_path):
+    """That release wrote these files for `header-first`. Only two paths were replaced."""
+    bundle = shutil.copytree(Path(__file__).parents[2] / "releases/bundle-4ea8d34f", tmp_path / "sent")
+    replay = bundle / "replay.yaml"
+    text = replay.read_text().replace("FOLDER_OF_THE_RUN", str(tmp_path))
+    replay.write_text(text.replace("PATH_OF_THE_CLIENT", str(PROGRAM)))
+    screen = Shell(tmp_path).run("run", "sent/replay.yaml", "--no-report", status=1)
+    assert 'no longer starts: "error: the header counts a record that is not there"' in screen
+    assert "still do harm" in screen
 
 
 @pytest.mark.soak
