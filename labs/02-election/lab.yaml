@@ -1,6 +1,6 @@
 format: 1
 title: Elect a leader
-version: 3
+version: 4
 hours: 6
 imports: [cluster.labs.raft]
 # The run comes last, since the page of a seed without a failure shows the last trial.

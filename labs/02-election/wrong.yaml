@@ -69,3 +69,10 @@ gives-up-a-silent-peer:
     "self.outbox, self.written = [], stored.hard": "self.outbox, self.written, self.seen_at = [], stored.hard, {}"
     "        current = ": "        self.seen_at[message.src] = now\n        current = "
     "self.send(Append, peer": "now > self.seen_at.get(peer, now) + 60 or self.send(Append, peer"
+equal-vote-taken-for-a-copy:
+  check: requests-answered
+  says: did not answer store-\d's Vote of term 2
+  replace:
+    "self.outbox, self.written = [], stored.hard": "self.outbox, self.written, self.asked = [], stored.hard, None"
+    "        current = ": "        asked, self.asked = self.asked, (type(message), message.term)\n        current = "
+    "case Vote():": "case Vote() if asked != self.asked:"

@@ -8,6 +8,7 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from string import Template
 
@@ -40,6 +41,7 @@ def start(
     earlier = earlier or {}
     noted = [name for name in _ours_before if name in earlier]
     if (earlier or ours) and (started := started_in(folder, lab)) and started.student == student:
+        lab = replace(lab, version=started.lab_version or lab.version)
         plain = _files(lab, student, folder, {}, (), started.ours)
         _add(folder, _files(lab, student, folder, earlier, ours, [*started.ours, *noted]), plain)
     else:
@@ -88,6 +90,8 @@ def _files(
     address, author = (json.dumps(text, ensure_ascii=False) for text in (_address(lab, folder), student))
     noted = list(dict.fromkeys((*ours_before, *ours)))
     identity = f"{FIELD}: {FORMAT}\nlab: {address}\nstudent: {author}\n"
+    if lab.version > 1:
+        identity += f"lab_version: {lab.version}\n"
     if lab.rubric != POINTS:
         identity += f"rubric: {lab.rubric}\nrubric_version: {VERSION}\n"
     questions = "".join(f"\n# {text}\n{name}:\n" for name, text in lab.questions.items())

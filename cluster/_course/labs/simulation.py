@@ -45,6 +45,8 @@ class Solution:
     jobs: int = 1
     """So many seeds, or rows of a sweep, may be played at a time."""
     rubric_version: int = VERSION
+    lab_version: int | None = None
+    """The version of the lab whose text the student got, if the folder tells it."""
 
 
 @dataclass(frozen=True, slots=True)

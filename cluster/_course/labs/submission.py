@@ -22,6 +22,7 @@ from cluster._course.labs.ours import imported, with_ours
 from cluster._course.labs.process.client import SolutionProcess, one_line
 from cluster._course.labs.process.signals import ATTEMPTS, KilledError
 from cluster._course.labs.rubrics import POINTS, RUBRICS, SAFETY, VERSION
+from cluster._course.labs.search import sweep
 from cluster._course.labs.simulation import Solution
 
 IDENTITY, ANSWERS = "student.yaml", "answers.yaml"
@@ -58,6 +59,8 @@ class Submission:
     rubric: str = ""
     """The rubric under which the folder was started. It is empty without a student.yaml."""
     rubric_version: int = VERSION
+    lab_version: int | None = None
+    """The version of the lab at the folder's start. It is None without a student.yaml."""
 
     def options(self, lab: Lab, student: str) -> list[str]:
         """Returns the options of `lab check` for what the folder does not say."""
@@ -131,6 +134,7 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))
     seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
     found = Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
+    found = replace(found, lab_version=_lab_version_in(identity))
     return replace(found, rubric=_rubric_in(identity), rubric_version=_rubric_version_in(identity))
 
 
@@ -153,6 +157,14 @@ def _rubric_version_in(identity: Mapping[str, Any]) -> int:
     if identity.get("rubric") == SAFETY and "rubric_version" not in identity:
         return 1
     return VERSION
+
+
+def _lab_version_in(identity: Mapping[str, Any]) -> int | None:
+    """A folder that states no version is older than every case that depends on one."""
+    if not identity:
+        return None
+    stated = identity.get("lab_version", 1)
+    return max(1, stated) if isinstance(stated, int) else None
 
 
 def _read_texts(sources: Mapping[str, File]) -> tuple[dict[str, str], dict[str, str]]:
@@ -275,6 +287,9 @@ def _grade_once(
         with SolutionProcess(seconds, wrap) as process:
             files, version = with_ours(lab, submission.files, parameters), submission.rubric_version
             solution = Solution(lab, files, parameters, process, hidden, jobs=jobs, rubric_version=version)
+            solution = replace(solution, lab_version=submission.lab_version)
+            if sweep.leaves_out_rows(solution):
+                notes.append("the folder has an earlier text of the lab, so cases that it rules out were left out")
             try:
                 grade = grading.grade(solution, student, seeds, answers, search)
             except (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, RecursionError) as error:

@@ -33,6 +33,8 @@ class Row:
     way: int
     topic: str
     begin: Callable[[Simulation], Case]
+    since: int = 1
+    """The first version of the lab whose text allows these cases."""
 
 
 class Held:

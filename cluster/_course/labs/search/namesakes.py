@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import product
 from math import inf
@@ -35,6 +36,9 @@ class Kind(ABC):
     """The name that returns, and that of its twin if there can be two."""
     forms: ClassVar[Mapping[str, Any]]
     """The values that `create` takes, by the words that describe such an object."""
+    namesakes_since: ClassVar[int] = 1
+    twins_since: ClassVar[int] = 1
+    """Before these versions, the lab's text could be read as a promise that there are no such objects."""
     sim: Simulation
 
     @abstractmethod
@@ -87,10 +91,12 @@ def rows(search: str) -> Iterator[Row]:
     for kind in _KINDS[search]:
         word, cases = kind.kind.lower(), list(product(kind.forms, kind.forms, (False, True)))
         topic = "each kind of object is replaced by another of the same name"
-        yield from listed_rows(f"new{word}", topic, partial(_replace, kind), cases)
+        for row in listed_rows(f"new{word}", topic, partial(_replace, kind), cases):
+            yield replace(row, since=kind.namesakes_since)
         if len(kind.names) > 1:
             topic = "two equal objects are created in step, and one of them goes"
-            yield from listed_rows(f"twin{word}", topic, partial(_double, kind), list(kind.forms))
+            for row in listed_rows(f"twin{word}", topic, partial(_double, kind), list(kind.forms)):
+                yield replace(row, since=kind.twins_since)
 
 
 # ── lab 6 ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -173,6 +179,7 @@ class _DaemonSets(_DaemonKind):
     """The twins have the same name in two namespaces."""
 
     kind, names = "DaemonSet", (f"shop/{daemonset.NAME}", f"mail/{daemonset.NAME}")
+    twins_since = 4
     forms: ClassVar = {"has no pods yet": None}
 
     def _populate(self) -> None:
@@ -214,6 +221,7 @@ class _DaemonSets(_DaemonKind):
 
 
 class _ScheduledPods(HeldPlacement, Kind):
+    namesakes_since = 5
     kind, names = "Pod", ("db-0", "db-1")
     forms: ClassVar = {
         f"asks for 300m and port 80 on {_FIRST}": plain_spec(300, _FIRST, 80),
@@ -306,6 +314,8 @@ class _Leases(lease.Candidate, Kind):
 
 
 class _ProxyKind(proxy.VariedProxy, Kind):
+    namesakes_since = 6
+
     def observe(self) -> None:
         """Two clients connect in step."""
         for address in list(self.rules) * 3:

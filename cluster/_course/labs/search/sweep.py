@@ -28,7 +28,7 @@ def search(solution: Solution, factor: float, only: Collection[str] | None = Non
     """Plays `factor` times as many rows as the plan has. Raises OutOfCpuError if the CPU limit is reached.
 
     With `only`, a row goes on with new hosts after a case that breaks another rule without being unsafe."""
-    rows = PLANS[solution.lab.search]
+    rows = [row for row in PLANS[solution.lab.search] if _is_allowed(row, solution)]
     cases: Counter[str] = Counter()
     planned = list(islice(_rounds(rows, ceil(factor)), int(factor * len(rows))))
     with closing(in_order(solution, partial(_search_row, only), planned)) as results:
@@ -37,6 +37,18 @@ def search(solution: Solution, factor: float, only: Collection[str] | None = Non
             if failing:
                 return _confirmed(solution, row, round_, failing, cases)
     return Outcome([], cases=cases)
+
+
+def _is_allowed(row: Row, solution: Solution) -> bool:
+    started = solution.lab_version
+    if started is None or started == solution.lab.version:  # a teacher's own lab counts its versions from 1
+        return True
+    return row.since <= started
+
+
+def leaves_out_rows(solution: Solution) -> bool:
+    """Returns whether the plan has cases that the text in the student's folder rules out."""
+    return not all(_is_allowed(row, solution) for row in PLANS.get(solution.lab.search, ()))
 
 
 def _search_row(only: Collection[str] | None, solution: Solution, turn: tuple[int, Row]) -> tuple[int, list[int]]:

@@ -31,6 +31,7 @@ def election_cases(sim: Simulation) -> None:
     _quorums(sim)
     _heartbeats(sim)
     _following(sim)
+    _alike_requests(sim)
 
 
 def _become(c: Case, role: str) -> int:
@@ -152,6 +153,16 @@ def _require_refusal(c: Case, request: Vote | Append, what: str, term: int) -> N
     c.require(reply.term == term, "older-term-refused", f"is in term {term}, and has term {reply.term} in its refusal")
     if isinstance(reply, AppendReply) and not c.member.log:
         c.require(reply.index == 0, "requests-answered", f"has no entries, and index {reply.index} in its refusal")
+
+
+def _alike_requests(sim: Simulation) -> None:
+    """Only Votes are sent in step, since no two members send an Append in one term."""
+    for role in variants(sim, ROLES):
+        with case(sim, f"a {role} gets equal Votes of an earlier term from two candidates in step") as c:
+            term = _become(c, role)
+            c.outlast_promise()
+            for peer in (c.a, c.b):
+                _require_refusal(c, Vote(peer, c.name, 2, 0, 0), f"{peer}'s Vote", term)
 
 
 def _later_terms(sim: Simulation) -> None:

@@ -2,10 +2,12 @@
 
 import pytest
 
-from cluster._course.labs import grading
+from cluster._course.labs import grading, handout
+from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore, sweep
 from cluster._course.labs.search.plans import PLANS
+from cluster._course.labs.submission import grade_submission, read_submission
 from tests.cluster.course.labs.test_other_solutions import VARIANTS
 from tests.cluster.course.labs.test_other_solutions import solution as other_solution
 from tests.cluster.course.labs.test_sweep import solution
@@ -74,6 +76,36 @@ def test_a_leader_that_takes_an_equal_write_for_a_copy_is_found(process):
     wrong = solution(process, "3", {append: f"if not data or self.log[-1].data != data: {append}"})
     (sim,) = grading.play(wrong, 0, trials=["log-cases"])
     assert "equal writes" in sim.failures["leader-appends"].sentence
+
+
+def test_a_member_that_takes_an_equal_vote_for_a_copy_is_found(process):
+    wrong = solution(process, "2", shipped_lab("2").wrong["equal-vote-taken-for-a-copy"].replace)
+    (sim,) = grading.play(wrong, 0, trials=["election-cases"])
+    assert "two candidates in step" in sim.failures["requests-answered"].after
+
+
+NEVER_REUSED = {
+    "self.placed.pop(name_of(old or new), None)": "vars(self)[name_of(old or new)] = self.forget(old or new)",
+    'elif new["spec"]': 'elif name_of(new) not in vars(self) and new["spec"]',
+}
+
+
+def test_a_folder_whose_text_called_names_unique_keeps_its_points(tmp_path):
+    lab, folder = shipped_lab("8"), tmp_path / "mine"
+    handout.start(lab, "ada", folder)
+    for name, text in edited(lab.files("reference", lab.parameters_of("ada")), NEVER_REUSED, "test").items():
+        (folder / name).write_text(text)
+
+    def grade():
+        return grade_submission(lab, read_submission(folder), "ada", [0], hidden=True)
+
+    today = grade()
+    identity = folder / "student.yaml"
+    identity.write_text(identity.read_text().replace(f"lab_version: {lab.version}\n", ""))
+    earlier = grade()
+    assert today.points < earlier.points == 94
+    assert "an earlier text" in " ".join(earlier.notes)
+    assert "an earlier text" not in " ".join(today.notes)
 
 
 def assert_passes(right):
