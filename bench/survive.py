@@ -19,9 +19,9 @@ from bench._harness.tutorial import MANIFESTS, build_images
 from bench.boot import LAUNCH
 from bench.rows import Options, Row, missing, row
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.survive.request import survive
-from cluster._experiments.survival import records, wording
-from cluster._experiments.survival.result import Survival
+from cluster._survive.command.request import survive
+from cluster._survive.report import records, wording
+from cluster._survive.report.result import Survival
 from cluster._world.proc.sandbox import support
 
 PARTS = ("sim", "copies", "variants", "containers")

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
     from cluster._entrances.admin.results import FaultInForce, Result, Status
     from cluster._entrances.admin.runs import run
-    from cluster._entrances.admin.survive.answer import Survival
-    from cluster._entrances.admin.survive.request import survive
     from cluster._entrances.admin.why import Answer
+    from cluster._survive.command.answer import Survival
+    from cluster._survive.command.request import survive
 
     __version__: str
 

@@ -21,10 +21,10 @@ PLACES = {
     "Result": "cluster._entrances.admin.results",
     "Status": "cluster._entrances.admin.results",
     "StatusError": "cluster._base.errors",
-    "Survival": "cluster._entrances.admin.survive.answer",
+    "Survival": "cluster._survive.command.answer",
     "UsageError": "cluster._base.errors",
     "run": "cluster._entrances.admin.runs",
-    "survive": "cluster._entrances.admin.survive.request",
+    "survive": "cluster._survive.command.request",
 }
 OURS = ("cluster", "store", "nodes")
 

@@ -20,7 +20,8 @@ BRANCHES = {
 }
 
 WINGS = (
-    *(f"cluster._{name}" for name in "base world kubernetes containers experiments course entrances legacy".split()),
+    *(f"cluster._{name}" for name in "base world kubernetes containers experiments survive course entrances".split()),
+    "cluster._legacy",
     *(f"nodes._{name}" for name in "kubelet runtime proxy network addons cloud".split()),
 )
 
@@ -89,7 +90,7 @@ LIBRARY = (
     "store",
     "cluster._experiments.controls",
     "cluster._experiments.hunt",
-    "cluster._experiments.survival",
+    "cluster._survive",
     "cluster._experiments.why",
     "cluster._kubernetes.addons",
     "cluster._experiments.checkers",
@@ -298,21 +299,6 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._experiments.scenario",
         "cluster._base.units",
     ),
-    "cluster._experiments.survival": (
-        "cluster._base.printable",
-        "cluster._base.address_plan",
-        "cluster._base.config",
-        "cluster._base.documents",
-        "cluster._base.errors",
-        "cluster._base.formats",
-        "cluster._base.units",
-        "cluster._containers.simulated",
-        "cluster._experiments.checkers",
-        "cluster._experiments.history",
-        "cluster._experiments.report",
-        "cluster._experiments.scenario",
-        "cluster._kubernetes.api",
-    ),
     "cluster._experiments.execution.inspection": ("cluster._experiments.execution", *LIBRARY),
     "cluster._experiments.execution.nemesis.ambush": ("cluster._experiments.execution", *LIBRARY),
     "cluster._experiments.campaign": (
@@ -344,7 +330,12 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *LIBRARY,
     ),
     "cluster._entrances.admin.real_hunt": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
-    "cluster._entrances.admin.survive": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
+    "cluster._survive": (
+        "cluster._entrances.admin",
+        "cluster._containers.simulated",
+        "cluster._experiments.campaign",
+        *LIBRARY,
+    ),
     "cluster._entrances.testing": (
         "cluster._entrances.admin",
         "cluster._kubernetes.apiserver.registry.reads.INITIAL_END",
@@ -455,6 +446,10 @@ REAL_BY_NATURE = (
     "cluster/_world/proc/",
     "capstan/",
     "cluster/_entrances/admin/",
+    "cluster/_survive/command/",
+    "cluster/_survive/sources/",
+    *(f"cluster/_survive/trials/{name}.py" for name in ("cache", "job", "pool_executor", "serialization")),
+    *(f"cluster/_survive/patches/{name}.py" for name in ("drafts", "mend_chart", "mend_overlay")),
     "cluster/_legacy/adapters/",
     "cluster/_base/spool.py",
     "cluster/_kubernetes/upstream/process.py",
@@ -1033,7 +1028,7 @@ def compared_actions(module):
 
 def test_no_code_knows_a_fault_by_its_name(modules):
     excused = (*KNOW_ACTIONS, *WRITE_ENTRIES, *OTHER_ACTIONS)
-    judged = [m for m in modules if within(m.name, WINGS[4:7]) and not within(m.name, excused)]
+    judged = [m for m in modules if within(m.name, WINGS[4:8]) and not within(m.name, excused)]
     assert [f"{m.where}:{line}" for m in judged if "action" in m.text for line in compared_actions(m)] == []
 
 

@@ -8,9 +8,9 @@ import bench.survive
 from bench._harness.table import PARTS
 from bench._harness.tutorial import MANIFESTS
 from bench.rows import bars
-from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.cli.main import main
-from cluster._experiments.survival.application import Application
+from cluster._survive.application.model import Application
+from cluster._survive.sources.reading import Sources
 from cluster._world.proc.sandbox import support
 
 

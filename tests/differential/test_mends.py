@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from cluster._experiments.survival.causes import CAUSES
 from cluster._kubernetes.api.kinds import KINDS
-from tests.cluster.experiments.survival.test_mends import PATCHED, subject
+from cluster._survive.causes.kinds import CAUSES
+from tests.cluster.survive.test_mends import PATCHED, subject
 from tests.differential.upstream import Kubernetes
 from tests.kubernetes_binaries import require_kubernetes
 

@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass
 
-from cluster._experiments.survival.causes import CAUSES
-from cluster._experiments.survival.placement import HOSTNAME, ZONE
-from tests.cluster.experiments.survival.applications import apart, budget, claim, deployment, obj, service
-from tests.cluster.experiments.survival.test_mends import subject
+from cluster._survive.application.placement import HOSTNAME, ZONE
+from cluster._survive.causes.kinds import CAUSES
+from tests.cluster.survive.applications import apart, budget, claim, deployment, obj, service
+from tests.cluster.survive.test_mends import subject
 from tests.fidelity.applications import DISK_CLASS, IMAGE, PORT, SIDECAR_PORT, WORKERS, ZONES, Application, Program
 
 DEPENDENCY_STARTS_IN = 12

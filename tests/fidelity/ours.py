@@ -14,22 +14,22 @@ from unittest import mock
 from cluster._containers.images.load import load
 from cluster._containers.images.registry import REGISTRY, Registry
 from cluster._entrances.admin import runs
-from cluster._entrances.admin.survive.world import choose_pod_network
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.run_log import ignore_progress
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import reader
-from cluster._experiments.survival.exploration import Explorer
-from cluster._experiments.survival.faults import FAULTS
-from cluster._experiments.survival.first_run import first_run
-from cluster._experiments.survival.observation import observe
-from cluster._experiments.survival.options import Options
-from cluster._experiments.survival.trials import to_yaml
 from cluster._kubernetes.api.meta import deep_copy
+from cluster._survive.application.options import Options
+from cluster._survive.causes.exploration import Explorer
+from cluster._survive.causes.first_run import first_run
+from cluster._survive.command.world import choose_pod_network
+from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.observation import observe
+from cluster._survive.trials.scenarios import to_yaml
 from nodes._kubelet import component
 from nodes._runtime.stages import ContainerRun, ImageBehaviour
-from tests.cluster.experiments.survival.applications import application
+from tests.cluster.survive.applications import application
 from tests.fidelity.applications import CRASH_AFTER, WORKERS, ZONES
 from tests.fidelity.cells import Measured
 from tests.fidelity.images import build_images

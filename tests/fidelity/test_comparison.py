@@ -3,8 +3,8 @@
 import pytest
 
 from cluster._experiments.history.run import ObjectEvent
-from tests.cluster.experiments.survival.applications import application
-from tests.cluster.experiments.survival.test_mends import PATCHED
+from tests.cluster.survive.applications import application
+from tests.cluster.survive.test_mends import PATCHED
 from tests.fidelity import cells
 from tests.fidelity.applications import draw
 from tests.fidelity.cells import Comparison, Measured

@@ -9,9 +9,9 @@ import signal
 from contextlib import asynccontextmanager, suppress
 from itertools import count
 
-from cluster._experiments.survival.application import notices_hangs, pre_stop_sleep
-from cluster._experiments.survival.faults import NEW_NODES
 from cluster._kubernetes.api import meta, views
+from cluster._survive.application.model import notices_hangs, pre_stop_sleep
+from cluster._survive.trials.faults import NEW_NODES
 from tests.fidelity import kubernetes
 from tests.fidelity.api import now, until
 from tests.fidelity.applications import WORKERS

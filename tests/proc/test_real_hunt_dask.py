@@ -26,7 +26,7 @@ from cluster._experiments.scenario.model import OwnClient
 from cluster._world.proc.process_table import root_processes
 from tests.cluster.containers.images.test_load import tree
 from tests.cluster.containers.images.test_transfer import load_app
-from tests.cluster.experiments.survival.applications import SHIPPED
+from tests.cluster.survive.applications import SHIPPED
 from tests.proc import test_campaign_dask
 from tests.proc.harness import Shell, until
 from tests.proc.real_software import load_images

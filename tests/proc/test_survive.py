@@ -6,7 +6,7 @@ import pytest
 
 import capstan
 from cluster._world.proc.sandbox import support
-from tests.cluster.experiments.survival.applications import FLAWS, SHIPPED, flaws_by_namespace
+from tests.cluster.survive.applications import FLAWS, SHIPPED, flaws_by_namespace
 from tests.proc.harness import Shell
 
 pytestmark = pytest.mark.proc

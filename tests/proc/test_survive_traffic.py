@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from cluster._world.proc.sandbox import support
-from tests.cluster.experiments.survival.applications import deployment, service
+from tests.cluster.survive.applications import deployment, service
 from tests.proc.harness import Shell
 
 pytestmark = pytest.mark.proc

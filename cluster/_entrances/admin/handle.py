@@ -38,11 +38,11 @@ from cluster._world.proc.world import by_fault, faults_in
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.doctor.finding import Finding
-    from cluster._entrances.admin.survive.answer import Survival
     from cluster._entrances.admin.why import Answer
     from cluster._experiments.history.run import InjectedFault
     from cluster._experiments.scenario.model import Scenario
-    from cluster._experiments.survival.bench import Step
+    from cluster._survive.command.answer import Survival
+    from cluster._survive.trials.executor import Step
     from cluster._world.sim import SimWorld
 
 T = TypeVar("T")
@@ -477,7 +477,7 @@ class AsyncCluster:
         """Breaks the application in this cluster of processes for some minutes, as `capstan survive --cluster` does.
 
         The arguments are those of `capstan.survive`. `on_progress` is called in another thread."""
-        from cluster._entrances.admin.survive.background import survive_in_cluster
+        from cluster._survive.command.background import survive_in_cluster
 
         if not isinstance(self._running.live, LiveContext):
             remedy = 'give the manifests to capstan.survive(PATH, world="sim"), which simulates clusters of its own'

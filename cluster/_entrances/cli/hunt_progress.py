@@ -26,8 +26,8 @@ from cluster._experiments.campaign.result import Outcome, Result
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.hunt.catalogue import Scope
 from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.survival import records, wording
-from cluster._experiments.survival.result import Survival
+from cluster._survive.report import records, wording
+from cluster._survive.report.result import Survival
 
 _UNTESTED_LISTED = 10
 

@@ -7,15 +7,15 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.survive.request import survive
 from cluster._entrances.cli.survive import show_progress
 from cluster._experiments.campaign.driver import CampaignOptions
 from cluster._experiments.scenario import writer
 from cluster._experiments.scenario.application import files_with_objects
 from cluster._experiments.scenario.guesses import guess_notes
 from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.survival.faults import FAULTS
-from cluster._experiments.survival.result import Survival
+from cluster._survive.command.request import survive
+from cluster._survive.report.result import Survival
+from cluster._survive.trials.faults import FAULTS
 
 ALL, NONE = "all", "none"
 FOLDER = "survive"

@@ -26,8 +26,6 @@ from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.runs import COMPARISON, load_run, replaying
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.admin.session import folder as cluster_folder
-from cluster._entrances.admin.survive.answer_folder import ANSWER
-from cluster._entrances.admin.survive.background import survive_in_cluster
 from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import read_click
 from cluster._entrances.ui.history import History
@@ -43,10 +41,12 @@ from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
-from cluster._experiments.survival.bench import Step
-from cluster._experiments.survival.faults import FAULTS
-from cluster._experiments.survival.result import Survival
-from cluster._experiments.survival.wording import step_text
+from cluster._survive.command.answer_folder import ANSWER
+from cluster._survive.command.background import survive_in_cluster
+from cluster._survive.report.result import Survival
+from cluster._survive.report.wording import step_text
+from cluster._survive.trials.executor import Step
+from cluster._survive.trials.faults import FAULTS
 
 MAX_RUNNING, MAX_LISTED, MAX_LINES = 2, 20, 200
 _FAULTS = {

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.formats import FIELD, check_format
-from cluster._entrances.admin.survive.answer_files import JSON
-from cluster._experiments.survival import records, wording
-from cluster._experiments.survival.faults import FAULTS
+from cluster._survive.command.answer_files import JSON
+from cluster._survive.report import records, wording
+from cluster._survive.trials.faults import FAULTS
 
 TITLE = "Does your application survive?"
 _TAGS = {

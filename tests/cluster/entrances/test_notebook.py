@@ -11,8 +11,8 @@ import capstan
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.overview import overview_of
 from cluster._experiments.report.still_strip import MAX_LANES, strip_of
-from cluster._experiments.survival.harm import Harm
-from cluster._experiments.survival.result import Cell, Finding, Incident, Proof
+from cluster._survive.report.result import Cell, Finding, Incident, Proof
+from cluster._survive.trials.harm import Harm
 from cluster._world.interface import HostStatus
 from tests.cluster.experiments.report.test_overview import many_services
 from tests.cluster.experiments.report.test_page import EVIL, evil_finding, evil_run

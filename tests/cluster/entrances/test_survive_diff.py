@@ -9,15 +9,15 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster._entrances.admin.survive import yaml_edits
-from cluster._entrances.admin.survive.editor import Editor
-from cluster._entrances.admin.survive.sources import Sources
-from cluster._experiments.survival.application import Ref
-from cluster._experiments.survival.intake import take_in
-from cluster._experiments.survival.mending import Value, Wish, differing
-from cluster._experiments.survival.options import Options
-from cluster._experiments.survival.study import study
-from tests.cluster.experiments.survival.applications import SimulatedBench, budget, deployment, obj, service
+from cluster._survive.application.intake import take_in
+from cluster._survive.application.model import Ref
+from cluster._survive.application.options import Options
+from cluster._survive.command.study import study
+from cluster._survive.patches import yaml_edits
+from cluster._survive.patches.editor import Editor
+from cluster._survive.patches.mending import Value, Wish, differing
+from cluster._survive.sources.reading import Sources
+from tests.cluster.survive.applications import SimulatedBench, budget, deployment, obj, service
 from tests.kubernetes_binaries import require_kubernetes
 
 pytestmark = pytest.mark.slow

@@ -8,13 +8,13 @@ from pathlib import Path
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.survive.answer_folder import INDEX, AnswerFolder
-from cluster._entrances.admin.survive.request import survive
-from cluster._entrances.admin.survive.sources import Sources
-from cluster._entrances.admin.survive.workshop import Workshop
-from cluster._experiments.survival.trials import to_yaml
+from cluster._survive.command.answer_folder import INDEX, AnswerFolder
+from cluster._survive.command.request import survive
+from cluster._survive.sources.reading import Sources
+from cluster._survive.trials.pool_executor import Workshop
+from cluster._survive.trials.scenarios import to_yaml
 from tests.cluster.entrances.test_survive_diff import write
-from tests.cluster.experiments.survival.applications import budget, deployment, inside, service
+from tests.cluster.survive.applications import budget, deployment, inside, service
 
 WEB = "apps/web/web.yaml"
 BASELINE = json.dumps({"format": 1, "findings": [{"patch": "web-no-disruption-budget.yaml"}]})

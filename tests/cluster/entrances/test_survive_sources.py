@@ -13,12 +13,12 @@ import yaml
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.program import program
-from cluster._entrances.admin.survive import rendering, standing
-from cluster._entrances.admin.survive.choice import MOST_RENDERED
-from cluster._entrances.admin.survive.sources import InputFile, Sources
 from cluster._kubernetes.api.version import RELEASE
 from cluster._kubernetes.apiserver.rest.discovery import BUILT_IN_DISCOVERY
-from tests.cluster.experiments.survival.applications import deployment, service
+from cluster._survive.sources import rendering, running_cluster
+from cluster._survive.sources.choice import MOST_RENDERED
+from cluster._survive.sources.reading import InputFile, Sources
+from tests.cluster.survive.applications import deployment, service
 from tests.kubernetes_binaries import require_kubernetes
 
 pytestmark = pytest.mark.slow
@@ -497,10 +497,10 @@ def test_a_running_cluster_is_read_like_an_export(monkeypatch):
     async def without_faults(session):
         return {"rules": [], "held": []}
 
-    monkeypatch.setattr(standing, "current_status", without_faults)
-    monkeypatch.setattr(standing, "Session", SimpleNamespace(at=lambda where: nullcontext(Cluster())))
-    monkeypatch.setattr(standing, "spec_to_run_on", lambda where: ClusterSpec(runtime="container"))
+    monkeypatch.setattr(running_cluster, "current_status", without_faults)
+    monkeypatch.setattr(running_cluster, "Session", SimpleNamespace(at=lambda where: nullcontext(Cluster())))
+    monkeypatch.setattr(running_cluster, "spec_to_run_on", lambda where: ClusterSpec(runtime="container"))
     notes = []
-    manifests, _ = asyncio.run(standing.read_cluster(Path("dev"), "", notes))
+    manifests, _ = asyncio.run(running_cluster.read_cluster(Path("dev"), "", notes))
     assert [manifest.object for manifest in manifests] == [quota]
     assert ["Database main" in note for note in notes] == [True]

@@ -25,7 +25,7 @@ def engines(line: TypedLine, begun: str) -> Iterable[str]:
 
 
 def survival_faults(line: TypedLine, begun: str) -> Iterable[str]:
-    from cluster._experiments.survival.faults import FAULTS
+    from cluster._survive.trials.faults import FAULTS
 
     return (begun[: begun.rfind(",") + 1] + name for name in FAULTS)
 

@@ -15,8 +15,8 @@ _WIDTH = 110
 
 def try_shop(tour: TourReport) -> None:
     # These are slow to import, and the help of every command loads this module.
-    from cluster._entrances.admin.survive.request import survive
-    from cluster._experiments.survival import gate_wording, wording
+    from cluster._survive.command.request import survive
+    from cluster._survive.report import gate_wording, wording
 
     tour.title("Last: what takes an application down")
     tour.write_line("   `survive` reads the manifests of a small shop, and lets a pod of each of its three tiers hang.")

@@ -12,13 +12,13 @@ import yaml
 
 import capstan
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.cli.main import main
-from cluster._experiments.survival import layout, records
-from cluster._experiments.survival.causes import CAUSES
-from cluster._experiments.survival.faults import FAULTS
-from cluster._experiments.survival.result import Cell, Survival
-from tests.cluster.experiments.survival.applications import SHIPPED, deployment, service
+from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.report import layout, records
+from cluster._survive.report.result import Cell, Survival
+from cluster._survive.sources.reading import Sources
+from cluster._survive.trials.faults import FAULTS
+from tests.cluster.survive.applications import SHIPPED, deployment, service
 from tests.kubernetes_binaries import require_kubernetes
 
 pytestmark = pytest.mark.slow

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster._entrances.admin.survive.cache import Cache
 from cluster._entrances.cli.main import main
-from tests.cluster.experiments.survival.applications import deployment, service
+from cluster._survive.trials.cache import Cache
+from tests.cluster.survive.applications import deployment, service
 
 pytestmark = pytest.mark.slow
 

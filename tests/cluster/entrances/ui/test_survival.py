@@ -6,9 +6,9 @@ import json
 import pytest
 
 from cluster._entrances.ui.runs import Runs
-from cluster._experiments.survival import records
-from cluster._experiments.survival.harm import Harm
-from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
+from cluster._survive.report import records
+from cluster._survive.report.result import Cell, Finding, Incident, Proof, Survival
+from cluster._survive.trials.harm import Harm
 
 
 def write_answer(folder, text="web"):

@@ -7,8 +7,8 @@ import pytest
 from cluster._entrances.cli import hunt_progress, hunt_survival
 from cluster._entrances.cli.main import main
 from cluster._experiments.campaign import driver
-from cluster._experiments.survival.harm import Harm
-from cluster._experiments.survival.result import Cell, Survival
+from cluster._survive.report.result import Cell, Survival
+from cluster._survive.trials.harm import Harm
 from tests.cluster.experiments.campaign.here import Here
 from tests.cluster.experiments.hunt.test_hunt import holds, hunted, violates
 

@@ -8,8 +8,8 @@ from cluster._experiments.hunt import clusters, federations, real_applications, 
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.reader import STORE_OPTIONS, WORKLOADS, read
 from cluster._experiments.scenario.yaml_source import MAX_SUGGESTIONS, suggest
-from cluster._experiments.survival.causes import CAUSES
 from cluster._kubernetes.api.kinds import KINDS
+from cluster._survive.causes.kinds import CAUSES
 
 FAULTS_OF_HUNTS = [hunt.CATALOGUE.faults for hunt in (clusters, federations, real_applications, store)]
 

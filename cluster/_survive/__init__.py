@@ -1,0 +1,10 @@
+"""Answers "does my application survive?" by writing ordinary scenarios for it, and reading their runs.
+
+sources       reads manifests, charts, kustomize folders and running clusters
+application   what these objects mean, and the cluster that they get
+trials        turns faults into runs, and measures their harm
+causes        finds why a run has done harm
+patches       tries the mends, and makes one diff of them
+report        the answer, its gate and its formats
+command       takes the user's arguments through these stages
+"""

@@ -1,0 +1,149 @@
+"""Adapts the specs of pods to the cluster of the runs, and says what it has stood in for."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.meta import Object
+from cluster._survive.application import placement
+from cluster._survive.application.model import hook_sleep
+from cluster._survive.application.placement import HOSTNAME, ZONE, ZONE_KEYS
+from cluster._survive.application.topology import Topology
+
+_OWN_VOLUMES = frozenset("emptyDir configMap secret projected downwardAPI persistentVolumeClaim ephemeral".split())
+_REAL_VOLUMES = _OWN_VOLUMES | {"hostPath", "image"}
+_FOR_OTHER_CONTROLLERS = {
+    "readinessGates": "Readiness gates counted as passed at once.",
+    "schedulingGates": "Scheduling gates counted as lifted at once.",
+    "resourceClaims": "Pods ran without the devices that they claim.",
+    "runtimeClassName": "Pods ran without their runtime class.",
+}
+"""The fields that wait for a program of the user's cluster, each with what it means to leave the field out."""
+_LEADING_SLEEP = re.compile(r"(\S*sh -\w*c )?\s*\S*sleep (?P<seconds>\d{1,4})\b")
+_OF_EVERY_NODE = ("kubernetes.io/os", "kubernetes.io/arch")
+
+
+def _let_commands_succeed(pod: Object) -> None:
+    """The simulator knows only a small shell, in which a command that is meant for a real image could fail."""
+    for container in (*pod["containers"], *(pod.get("initContainers") or ())):
+        hooks = container.get("lifecycle") or {}
+        hook = hooks.pop("postStart", None) or {}
+        if seconds := hook_sleep(hook):
+            hooks["postStart"] = hook if hook.get("sleep") else {"exec": {"command": ["sleep", str(seconds)]}}
+        for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
+            if (container.get(kind) or {}).get("exec"):
+                container[kind]["exec"] = {"command": ["true"]}
+    for container in pod.get("initContainers") or ():
+        if not views.is_sidecar(container):
+            line = " ".join([*(container.get("command") or ()), *(container.pop("args", None) or ())])
+            slept = _LEADING_SLEEP.match(line)
+            container["command"] = ["sleep", slept["seconds"] if slept else "0"]
+
+
+class PodStaging:
+    def __init__(self, topology: Topology, *, is_simulated: bool) -> None:
+        self.notes: dict[str, None] = {}
+        self._topology = topology
+        self._is_simulated = is_simulated
+        self._hosts = {node.name: f"worker-{number}" for number, node in enumerate(topology.nodes) if node.name}
+        self._named_hosts = 0
+        self._topology_keys: set[str] = set()
+        """The labels that pods are spread over, and that no node is known to have."""
+
+    def adapt(self, pod: Object) -> None:
+        """Changes a pod's spec in place."""
+        self._drop_foreign_fields(pod)
+        self._adapt_volumes(pod)
+        if self._is_simulated:
+            _let_commands_succeed(pod)
+        if pod.get("nodeName"):
+            pod["nodeName"] = self._worker(pod["nodeName"])
+        if selector := pod.get("nodeSelector"):
+            demands = filter(None, (self._demand(key, [value]) for key, value in selector.items()))
+            pod["nodeSelector"] = {key: values[0] for key, values in demands}
+        for expression in placement.node_expressions(pod):
+            self._adapt_expression(expression)
+        for rule in placement.topology_rules(pod):
+            self._adapt_rule(rule)
+
+    def node_patches(self) -> list[Object]:
+        """Returns what the workers need of labels and taints to play the user's nodes. Call it after `adapt`."""
+        patches = []
+        for number, node in enumerate(self._topology.nodes):
+            name = f"worker-{number}"
+            labels = {**dict.fromkeys(sorted(self._topology_keys), name), **node.labels}
+            patch: Object = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}}
+            if node.taints:
+                patch["spec"] = {"taints": list(node.taints)}
+            if labels or node.taints:
+                patches.append(patch)
+        return patches
+
+    def _drop_foreign_fields(self, pod: Object) -> None:
+        for name, meaning in _FOR_OTHER_CONTROLLERS.items():
+            if pod.pop(name, None):
+                self.notes[meaning] = None
+        if pod.pop("schedulerName", None) not in (None, "", "default-scheduler"):
+            self.notes["The default scheduler placed the pods that name another one."] = None
+        for name in ("priority", "preemptionPolicy", "overhead"):
+            pod.pop(name, None)  # admission has set them in the user's cluster, and sets them again here
+        for container in (*pod["containers"], *(pod.get("initContainers") or ())):
+            (container.get("resources") or {}).pop("claims", None)
+            container.pop("volumeDevices", None)
+        if self._is_simulated:
+            (pod.get("securityContext") or {}).pop("sysctls", None)
+
+    def _adapt_volumes(self, pod: Object) -> None:
+        known = _OWN_VOLUMES if self._is_simulated else _REAL_VOLUMES
+        for volume in pod.get("volumes") or ():
+            for source in volume.keys() - {"name"} - known:
+                if volume.pop(source) is not None:
+                    volume["emptyDir"] = {}
+                    self.notes[f"Empty folders stood in for volumes of the type {source}."] = None
+
+    def _adapt_expression(self, expression: Object) -> None:
+        if expression["operator"] in ("NotIn", "DoesNotExist") and not self._is_known(expression["key"]):
+            return  # no node has that label, so all meet this
+        demand = self._demand(expression["key"], expression.get("values") or [])
+        expression.pop("values", None)
+        if demand is None:
+            expression.update(key=HOSTNAME, operator="Exists")
+            return
+        expression["key"], values = demand
+        if values:
+            expression["values"] = values
+
+    def _adapt_rule(self, rule: Object) -> None:
+        key = rule["topologyKey"]
+        if key in ZONE_KEYS:
+            rule["topologyKey"] = ZONE
+        elif key.endswith("/region"):
+            rule["topologyKey"] = "topology.kubernetes.io/region"
+        elif not self._is_known(key) and not key.endswith(_OF_EVERY_NODE):
+            self._topology_keys.add(key)
+            self.notes[f"Each node got a value of its own for the label {key}, over which pods are spread."] = None
+
+    def _is_known(self, key: str) -> bool:
+        return key == HOSTNAME or key in ZONE_KEYS or self._topology.has_label(key)
+
+    def _demand(self, key: str, values: Sequence[str]) -> tuple[str, list[str]] | None:
+        """Returns a pod's demand on nodes as this cluster can meet it, or None if every node counts as meeting it."""
+        if key == HOSTNAME:
+            return key, list(dict.fromkeys(map(self._worker, values)))
+        if key in ZONE_KEYS:
+            return ZONE, list(values)
+        if self._topology.has_label(key):
+            return key, list(values)
+        if not key.endswith(_OF_EVERY_NODE):
+            self.notes[f"Every node counted as having the label {key} that pods ask for."] = None
+        return None
+
+    def _worker(self, host: str) -> str:
+        if host not in self._hosts:
+            self._hosts[host] = f"worker-{self._named_hosts % len(self._topology.nodes)}"
+            self._named_hosts += 1
+        if self._hosts[host] != host:
+            self.notes[f"The node {host} was played by {self._hosts[host]}."] = None
+        return self._hosts[host]

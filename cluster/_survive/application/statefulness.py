@@ -1,0 +1,291 @@
+"""Reads from a workload's manifest whether it keeps data, or must run alone. No patch may multiply such a workload.
+
+A sign that is taken wrongly costs the user one patch. A sign that is missed may cost them their data, so every rule
+here errs on the side of caution.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+
+from cluster._kubernetes.api.meta import Object, dict_or_empty
+from cluster._survive.application.model import Application, Workload
+from cluster._survive.application.routes import webhooks_of
+
+_DATABASE = "A second replica would be a second, unrelated database. Use its own replication with a failover, through "
+_DATABASE += "an operator or a managed service."
+_CACHE = "A second replica would hold other keys. Use its own replication with a failover, or clients that "
+_CACHE += "know all servers."
+_BROKER = "A second replica would hold other messages. Run three that form one cluster and replicate them."
+_QUORUM = "A second replica would not join it. Use its own clustering, with three members or more."
+_COLLECTOR = "A second replica would hold other data. Add one only if its manual describes how several cooperate."
+_SEALED = f"{_QUORUM} Unless it unseals itself, each restart leaves it sealed until a person unseals it."
+_FILES = (
+    "A second replica would not have its files. Add one only if its manual says that several can serve the same data."
+)
+_ALONE = "Do not add a replica unless its manual says that several may run."
+
+_SERVERS: Mapping[str, str] = {
+    _DATABASE: "postgres postgresql postgis pgvector timescaledb spilo mysql mariadb percona mongo mongodb documentdb "
+    "mssql oracle couchdb couchbase neo4j influxdb clickhouse dynamodb arangodb rethinkdb qdrant meilisearch",
+    _CACHE: "redis valkey keydb dragonfly memcached",
+    _BROKER: "rabbitmq nats kafka redpanda activemq artemis pulsar mosquitto emqx nsq",
+    _QUORUM: "etcd zookeeper consul cassandra scylla cockroach elasticsearch opensearch solr minio",
+    _SEALED: "vault openbao",
+    _ALONE: "keycloak vaultwarden bitwarden n8n sealed sonarqube nexus debezium",
+    _COLLECTOR: "prometheus pushgateway alertmanager grafana loki tempo jaeger zipkin dex jenkins gitea registry",
+}
+"""Words in the names of images whose programs keep data, by what their owners can do about a single replica."""
+_ADVICE_BY_SERVER = {word: advice for advice, words in _SERVERS.items() for word in words.split()}
+_COMPANIONS = frozenset(
+    "exporter operator adapter reloader proxy ui express commander admin client cli k8s injector agent csi "
+    "sidecar".split()
+)
+"""An image with one of these words in its name only works with the server that it also names."""
+_PORTS: Mapping[int, str] = {
+    **dict.fromkeys((1433, 1521, 3306, 5432, 5984, 7687, 27017), _DATABASE),
+    **dict.fromkeys((6379, 26379, 11211), _CACHE),
+    **dict.fromkeys((1883, 4222, 5672, 9092, 61616), _BROKER),
+    **dict.fromkeys((2181, 2379, 9042, 9200, 26257), _QUORUM),
+}
+_STORE_NAMES: Mapping[str, str] = {
+    **dict.fromkeys(("db", "database", "datastore"), _DATABASE),
+    **dict.fromkeys(("primary", "master"), _ALONE),
+}
+_SINGLE_NAMES = frozenset(
+    "leader singleton scheduler beat cron worker generator loadgenerator locust collector celery".split()
+)
+_CONTROLLER_NAMES = frozenset("controller operator manager".split())
+_ROLE_LABELS = ("role", "component", "tier")
+_DATA_FOLDER = re.compile(r"^/var/lib/|(^|[-/_])(data|storage|db)($|[-/_])")
+_EMBEDDED = re.compile(r"in[-_]?memory|sqlite|jdbc:h2|start-dev", re.IGNORECASE)
+_PERIODIC = re.compile(
+    r"(?<![a-z])(cron|beat)(?![a-z])|scheduler|celery.* -B\b|leader[-_]?elect\w*=false", re.IGNORECASE
+)
+_METRICS = re.compile(r"metrics|prometheus|\bprom\b")
+_SHARED_CERTIFICATE = re.compile(r"(ca|cert|tls)-secret")
+_ELECTION = re.compile(r"leader[-_]?elect\w*(=true\b|\s|$)|election-(id|namespace)", re.IGNORECASE)
+
+
+@dataclass(frozen=True, slots=True)
+class Nature:
+    """Says why a workload must not get a second replica or a surge. `sign` is a clause such as "it runs mysql", and
+    `advice` what its owner can do instead. One that `keeps_data` gets no patch that restarts its pods either."""
+
+    sign: str
+    advice: str
+    keeps_data: bool
+
+
+def nature_of(application: Application, workload: Workload) -> Nature | None:
+    """Returns the strongest sign of state or of a singleton, or None if the manifests show none."""
+    for rule in _SIGNS_OF_DATA:
+        if found := rule(application, workload):
+            return found
+    if _runs_several(application, workload):
+        return None  # the weaker signs are refuted by what the user does already
+    for rule in _SIGNS_OF_A_SINGLETON:
+        if found := rule(application, workload):
+            return found
+    return None
+
+
+def _runs_several(application: Application, workload: Workload) -> bool:
+    return workload.replicas > 1 or _most_replicas(application, workload) > 1
+
+
+def _most_replicas(application: Application, workload: Workload) -> int:
+    """Returns the most that its autoscaler allows, or 0 if it has none."""
+    if workload.autoscaler is None:
+        return 0
+    most = dict_or_empty(application.manifests[workload.autoscaler].object.get("spec")).get("maxReplicas")
+    return most if isinstance(most, int) else 0
+
+
+def _words(text: str) -> list[str]:
+    return re.findall(r"[a-z0-9]+", text.lower())
+
+
+def _titles(workload: Workload) -> list[str]:
+    """Returns its name, and the values of the labels that state its role."""
+    return [workload.ref.name, *(value for key, value in workload.labels.items() if key.endswith(_ROLE_LABELS))]
+
+
+def _names(workload: Workload) -> set[str]:
+    return set(_words(" ".join(_titles(workload))))
+
+
+def _roles(workload: Workload) -> list[str]:
+    """Returns the last word of each title, since the webhook of a manager is no manager."""
+    return [word for title in _titles(workload) for word in _words(title)[-1:]]
+
+
+def _image_words(container: Object) -> list[str]:
+    """Returns the words of the image's own name. Its registry and owner say nothing about the program."""
+    name = container["image"].partition("@")[0].rpartition("/")[2]
+    return _words(name.partition(":")[0])
+
+
+def _server_image(_: Application, workload: Workload) -> Nature | None:
+    for container in workload.lasting_containers:
+        words = _image_words(container)
+        if _COMPANIONS.intersection(words):
+            continue
+        for word in words:
+            if word in _ADVICE_BY_SERVER:
+                return Nature(f"it runs {word}", _ADVICE_BY_SERVER[word], keeps_data=True)
+    return None
+
+
+def _served_ports(application: Application, workload: Workload) -> Iterator[int | str]:
+    for service in application.services_of(workload.ref):
+        for port in service.ports:
+            yield from (port["port"], port["targetPort"])
+    for container in workload.containers:
+        yield from (port["containerPort"] for port in container.get("ports") or ())
+
+
+def _server_port(application: Application, workload: Workload) -> Nature | None:
+    for port in _served_ports(application, workload):
+        if isinstance(port, int) and port in _PORTS:
+            return Nature(f"port {port} is usually that of a store", _PORTS[port], keeps_data=True)
+    return None
+
+
+def _server_name(_: Application, workload: Workload) -> Nature | None:
+    for word in _roles(workload):
+        if word in _ADVICE_BY_SERVER:
+            return Nature(f"it is named {word}", _ADVICE_BY_SERVER[word], keeps_data=True)
+    if word := min(_names(workload) & _STORE_NAMES.keys(), default=""):
+        return Nature(f'its name or role has the word "{word}"', _STORE_NAMES[word], keeps_data=True)
+    return None
+
+
+def _written_mounts(workload: Workload) -> Iterator[tuple[Object, Object]]:
+    """Yields each volume that a container may write to, with its mount."""
+    volumes = {volume["name"]: volume for volume in workload.pod.get("volumes") or ()}
+    for container in workload.lasting_containers:
+        for mount in container.get("volumeMounts") or ():
+            if mount["name"] in volumes and not mount.get("readOnly"):
+                yield volumes[mount["name"]], mount
+
+
+def _writable_volume(_: Application, workload: Workload) -> Nature | None:
+    if workload.spec.get("volumeClaimTemplates"):
+        return Nature("each of its pods has a claim", _FILES, keeps_data=True)
+    for volume in workload.pod.get("volumes") or ():
+        claim = volume.get("persistentVolumeClaim")
+        if claim and not claim.get("readOnly"):
+            return Nature(f"it can write to the claim {claim['claimName']}", _FILES, keeps_data=True)
+    for volume, _mount in _written_mounts(workload):
+        if not volume.keys() & {"emptyDir", "configMap", "secret", "projected", "downwardAPI", "csi", "image"}:
+            return Nature(f"it can write to the volume {volume['name']}", _FILES, keeps_data=True)
+    return None
+
+
+def _stateful_set(_: Application, workload: Workload) -> Nature | None:
+    if workload.ref.kind == "StatefulSet":
+        return Nature("it is a StatefulSet", _ALONE, keeps_data=True)
+    return None
+
+
+def _no_overlap(_: Application, workload: Workload) -> Nature | None:
+    strategy = workload.spec.get("strategy") or {}
+    if strategy.get("type") == "Recreate":
+        return Nature("its strategy is Recreate", _ALONE, keeps_data=False)
+    if (strategy.get("rollingUpdate") or {}).get("maxSurge") in (0, "0%"):
+        return Nature("its maxSurge is 0", _ALONE, keeps_data=False)
+    return None
+
+
+def _capped(application: Application, workload: Workload) -> Nature | None:
+    if _most_replicas(application, workload) == 1:
+        return Nature("its autoscaler allows one replica at most", _ALONE, keeps_data=False)
+    return None
+
+
+def _data_folder(_: Application, workload: Workload) -> Nature | None:
+    for volume, mount in _written_mounts(workload):
+        if "emptyDir" not in volume:
+            continue
+        if _DATA_FOLDER.search(mount["mountPath"]) or _DATA_FOLDER.search(volume["name"]):
+            return Nature(f"it may keep files in {mount['mountPath']}", _FILES, keeps_data=True)
+    return None
+
+
+def _embedded_store(application: Application, workload: Workload) -> Nature | None:
+    if found := _EMBEDDED.search(application.settings_of(workload)):
+        return Nature(f'its settings have the word "{found[0]}"', _COLLECTOR, keeps_data=True)
+    return None
+
+
+def _sticky_sessions(application: Application, workload: Workload) -> Nature | None:
+    for service in application.services_of(workload.ref):
+        if service.spec.get("sessionAffinity") == "ClientIP":
+            return Nature(f"the Service {service.name} keeps each client at one pod", _ALONE, keeps_data=False)
+    return None
+
+
+def _single_role(application: Application, workload: Workload) -> Nature | None:
+    if words := _names(workload) & _SINGLE_NAMES:
+        return Nature(f'its name or role has the word "{min(words)}"', _ALONE, keeps_data=False)
+    if _CONTROLLER_NAMES.intersection(_roles(workload)) and not _ELECTION.search(application.settings_of(workload)):
+        advice = "Add a replica only if its manual says that it elects a leader."
+        return Nature(
+            "it is named like a controller, and its settings name no leader election", advice, keeps_data=False
+        )
+    return None
+
+
+def _periodic_work(application: Application, workload: Workload) -> Nature | None:
+    if found := _PERIODIC.search(application.settings_of(workload)):
+        advice = "A second replica might do its periodic work twice. Move that work into a workload of its own first."
+        return Nature(f'its settings have "{found[0].split()[-1]}"', advice, keeps_data=False)
+    return None
+
+
+def _privileged(_: Application, workload: Workload) -> Nature | None:
+    if any((container.get("securityContext") or {}).get("privileged") for container in workload.containers):
+        return Nature("it is privileged, and so may use a device of its node", _ALONE, keeps_data=False)
+    return None
+
+
+def _only_metrics(application: Application, workload: Workload) -> Nature | None:
+    if _ELECTION.search(application.settings_of(workload)):
+        return None  # only its leader works
+    ports = [port for service in application.services_of(workload.ref) for port in service.ports]
+    is_named_so = "exporter" in _roles(workload) or "state-metrics" in workload.ref.name
+    if is_named_so or (ports and all(_METRICS.search(port.get("name", "")) for port in ports)):
+        advice = "A second replica might do its work twice, or have its metrics counted twice."
+        return Nature("it seems to serve only metrics", advice, keeps_data=False)
+    return None
+
+
+def _own_certificate(application: Application, workload: Workload) -> Nature | None:
+    if any("secret" in volume for volume in workload.pod.get("volumes") or ()):
+        return None
+    if _SHARED_CERTIFICATE.search(application.settings_of(workload)):
+        return None
+    served = {webhook.service for webhook in webhooks_of(application)}
+    if any(service.ref in served for service in application.services_of(workload.ref)):
+        advice = "Add a replica only if its manual says that the replicas share one certificate."
+        return Nature("it answers a webhook, and mounts no certificate", advice, keeps_data=False)
+    return None
+
+
+_Rule = Callable[[Application, Workload], Nature | None]
+_SIGNS_OF_DATA: tuple[_Rule, ...] = (_server_image, _server_port, _server_name, _writable_volume, _stateful_set)
+_SIGNS_OF_A_SINGLETON: tuple[_Rule, ...] = (
+    _data_folder,
+    _embedded_store,
+    _no_overlap,
+    _capped,
+    _sticky_sessions,
+    _single_role,
+    _periodic_work,
+    _privileged,
+    _only_metrics,
+    _own_certificate,
+)

@@ -1,0 +1,1 @@
+"""Finds why a trial has done harm. `kinds` has a class for each cause."""

@@ -1,0 +1,104 @@
+"""Collects what the runs have shown of each cause."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, NamedTuple
+
+from cluster._survive.application.model import Ref
+from cluster._survive.application.setup import Setup
+from cluster._survive.causes.exploration import scenario_file
+from cluster._survive.causes.identity import Identity
+from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.causes.kinds.kind import Account, Cause, Mend
+from cluster._survive.causes.kinds.subject import Subject
+from cluster._survive.causes.outcomes import Outcome
+from cluster._survive.report.result import Incident, Proof
+from cluster._survive.trials import grounds, scenarios
+from cluster._survive.trials.faults import FAULTS
+
+
+class Sighting(NamedTuple):
+    service: Ref
+    incident: Incident
+
+
+@dataclass(slots=True)
+class Lead:
+    """One cause on its way to a finding. Its first sighting is the one that the answer shows, and that its patch is
+    proved against. It has none if it has only blocked a drain, and no Service leads to its workload."""
+
+    cause: Cause
+    identity: Identity
+    account: Account
+    mend: Mend
+    sightings: list[Sighting]
+    event: str = ""
+    proof: Proof | None = None
+
+    @property
+    def is_hidden(self) -> bool:
+        """Whether it has shown only with the patches of other causes."""
+        return any(sighting.incident.behind for sighting in self.sightings)
+
+
+def leads_in(setup: Setup, outcomes: Iterable[Outcome]) -> dict[Cause, Lead]:
+    """Returns the causes that these outcomes show."""
+    leads: dict[Cause, Lead] = {}
+
+    def lead_of(cause: Cause, outcome: Outcome) -> Lead:
+        if cause not in leads:
+            kind, it = CAUSES[cause.kind], Subject(setup, cause.workload, cause.other)
+            identity = Identity.of(setup.application, cause.kind, cause.workload, cause.other)
+            mend = kind.mend(it).with_cost_of_new_pods(it)
+            leads[cause] = Lead(cause, identity, kind.account(it), mend, [])
+        if CAUSES[cause.kind].ends_a_stall or cause in outcome.blockers.get(cause.workload, ()):
+            leads[cause].event = leads[cause].event or outcome.events.get(cause.workload, "")
+        return leads[cause]
+
+    for outcome in outcomes:
+        for causes in outcome.blockers.values():
+            for cause in causes:
+                lead_of(cause, outcome)
+        for service, causes in outcome.causes.items():
+            sighting = Sighting(service, _incident(setup, outcome, service))
+            for cause in causes:
+                lead_of(cause, outcome).sightings.append(sighting)
+    for lead in leads.values():
+        lead.sightings.sort(key=partial(_rank, setup, lead.cause))
+        if not lead.sightings and lead.mend.patches:
+            lead.mend = Mend.withheld(lead.mend.advice, "no Service leads to these pods, so none could be proved")
+        if lead.mend.patches and _is_accepted(setup, lead):
+            lead.mend = Mend.withheld(lead.mend.advice, "you have accepted this risk")
+    return leads
+
+
+def _is_accepted(setup: Setup, lead: Lead) -> bool:
+    accepted = setup.options.acceptance_of(lead.identity.spellings)
+    return accepted is not None and not any(accepted.is_exceeded_by(each.incident.harm) for each in lead.sightings)
+
+
+def _incident(setup: Setup, outcome: Outcome, service: Ref) -> Incident:
+    trial, harm = outcome.trial, outcome.harms[service]
+    # One run strikes several workloads, and only those on which this Service depends are of interest.
+    needed = [ref for ref in setup.needs[service] if ref in outcome.struck] or trial.workloads
+    moment = scenarios.moment_of(setup, trial.fault, needed)
+    assumes = grounds.assumed_by_harm(setup, trial.fault, service, harm)
+    name = setup.application.services[service].name
+    return Incident(name, trial.fault, moment, harm, scenario_file(trial), assumes=assumes)
+
+
+def _rank(setup: Setup, cause: Cause, sighting: Sighting) -> tuple[Any, ...]:
+    """Puts the worst harm to the workload's own clients first."""
+    is_indirect = cause.workload not in setup.application.services[sighting.service].workloads
+    return is_indirect, *severity(sighting.incident)
+
+
+def severity(incident: Incident) -> tuple[Any, ...]:
+    """Orders incidents from the worst to the least. Of two that are about as bad, the plainer fault is first."""
+    grade, is_for_good, loss = incident.harm.weight
+    size = 0 if is_for_good else round(math.log(1 + loss, 4))
+    return -grade, -is_for_good, -size, list(FAULTS).index(incident.fault), -loss, incident.service

@@ -1,0 +1,152 @@
+"""Runs faults until each has struck its workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.units import format_duration
+from cluster._survive.application.model import ADDRESS, Ref
+from cluster._survive.application.setup import Setup
+from cluster._survive.causes import lending
+from cluster._survive.causes.outcomes import Outcome, assess
+from cluster._survive.trials import judging, parts, scenarios, twins
+from cluster._survive.trials.executor import Bench, Step
+from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.harm import Harm
+from cluster._survive.trials.observation import JUDGE, Observation
+from cluster._survive.trials.scenarios import Trial
+
+Aims = Mapping[str, Sequence[Ref]]
+"""The workloads, and the addresses outside of the cluster, that each fault is to strike."""
+_LONG = ("power", "zone", "hang", "away")
+
+
+class Explorer:
+    """Runs the trials of an application, and judges them.
+
+    `first` is the run without faults. It and those before it were `runs` in all."""
+
+    def __init__(self, bench: Bench, first: Observation, runs: int) -> None:
+        self.runs = runs
+        self.notes: dict[str, None] = {}
+        self._bench = bench
+        self._first = first
+        self._planned = runs
+
+    def explore(self, setup: Setup, aims: Aims, suffix: str = "") -> list[Outcome]:
+        """Returns what each fault did to each of its workloads. Of twins in the simulator, one is struck for all."""
+        alone = {ref for group in parts.components(setup.application) if len(group) == 1 for ref in group}
+        spared = {fault: twins.represented(setup, refs, alone) for fault, refs in aims.items()}
+        outcomes = self._strike(setup, {fault: _without(aims[fault], spared[fault]) for fault in aims}, suffix)
+        # What has stalled or failed has an Event that names its pods, so that cannot stand for another workload.
+        odd = [each for each in outcomes if each.problem or each.blockers]
+        again = {}
+        for fault, represented in spared.items():
+            unfit = {ref for each in odd if each.trial.fault == fault for ref in (*each.struck, *each.blockers)}
+            again[fault] = [twin for twin, struck in represented.items() if struck in unfit]
+        outcomes += self._strike(setup, again, suffix)
+        outcomes.sort(key=lambda outcome: (list(FAULTS).index(outcome.trial.fault), outcome.trial.name))
+        self.notes |= dict.fromkeys(note for outcome in outcomes for note in outcome.notes)
+        unstruck = {fault: _without(spared[fault], again[fault]) for fault in aims}
+        return [*outcomes, *lending.lent(setup, outcomes, unstruck)]
+
+    def _strike(self, setup: Setup, aims: Aims, suffix: str) -> list[Outcome]:
+        """Where a pod runs is known only afterwards, so a fault on nodes may need a further round for the workloads
+        that it has missed."""
+        if not any(aims.values()):
+            return []
+        setups = parts.split(setup, {ref for refs in aims.values() for ref in refs})
+        for part in setups:
+            if part.part:
+                self._bench.keep(part.stage.file, scenarios.to_yaml(*part.stage.objects))
+        outcomes: list[Outcome] = []
+        waiting = dict(aims)
+        while batch := self._plan(setups, waiting, suffix):
+            part_of = {trial.name: part for trial, part in batch}
+            for trial, seen in self._bench.perform([trial for trial, _ in batch]):
+                outcomes.append(assess(part_of[trial.name], trial, seen))
+                waiting[trial.fault] = _without(waiting[trial.fault], _dealt_with(trial, seen))
+                self._report(setup, outcomes[-1], is_proof=bool(suffix))
+        return outcomes
+
+    def keep(self, setup: Setup, trial: Trial, harms: Mapping[Ref, Harm], *, awaits_drain: bool) -> str:
+        """Keeps the trial as a scenario that is violated for as long as these harms occur. Returns its file's name."""
+        checks: list[Any] = [_availability(setup, ref, harm) for ref, harm in harms.items()]
+        if awaits_drain and trial.fault == "drain":
+            checks.append("drains-end")
+        return self._keep(setup, trial, checks or ["steady-state"])
+
+    def keep_for_judge(self, setup: Setup, outcome: Outcome) -> str:
+        """Does the same for a trial in which the judge has failed, and keeps the judge's output beside it."""
+        trial = replace(outcome.trial, name=f"{outcome.trial.name}-judge")
+        file = self._keep(setup, trial, [{"availability": {"workload": JUDGE, "atLeast": "100%"}}])
+        self._bench.keep(judging.log_of(file), "".join(f"{line}\n" for line in outcome.judge_output))
+        return file
+
+    def _keep(self, setup: Setup, trial: Trial, checks: Sequence[Any]) -> str:
+        document = trial.document
+        if trial.is_running and FAULTS[trial.fault].progress == "rollout":
+            # The same annotation again would start no rollout.
+            again = replace(setup, options=replace(setup.options, stamp=f"{setup.options.stamp}-again"))
+            document = scenarios.trial_of(again, trial.fault, trial.workloads).document
+        self._bench.keep(scenario_file(trial), scenarios.to_yaml({**document, "checks": checks}))
+        return scenario_file(trial)
+
+    def _plan(self, setups: Sequence[Setup], waiting: Aims, suffix: str) -> list[tuple[Trial, Setup]]:
+        batch = []
+        for fault, refs in waiting.items():
+            for part in setups:
+                workloads = [part.application.workloads[ref] for ref in refs if ref in part.application.workloads]
+                groups = [
+                    [each.ref for each in group] for group in scenarios.groups(part, fault, workloads, self._first)
+                ]
+                groups += [[ref] for ref in refs if ref.kind == ADDRESS]
+                batch += [(scenarios.trial_of(part, fault, group, suffix), part) for group in groups]
+        self._planned += len(batch)
+        # A quick result comes first, and then the longest runs, so that no worker is left alone with one.
+        batch[1:] = sorted(batch[1:], key=lambda pair: pair[0].fault not in _LONG)
+        return _with_gaps(batch) if setups[0].is_real else batch
+
+    def _report(self, setup: Setup, outcome: Outcome, *, is_proof: bool) -> None:
+        self.runs += 1
+        harms = {setup.application.services[ref].name: harm for ref, harm in outcome.harms.items()}
+        if outcome.judged.harm is not None:
+            harms[JUDGE] = outcome.judged.harm
+        if outcome.problem:
+            harms = {}
+        self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, outcome.problem, is_proof))
+
+
+def _with_gaps(batch: Sequence[tuple[Trial, Setup]]) -> list[tuple[Trial, Setup]]:
+    """Puts two other trials after each on nodes. Those begin with many rollouts, and together overload the machine."""
+    heavy = [pair for pair in batch if FAULTS[pair[0].fault].strikes_nodes]
+    ordered = [pair for pair in batch if not FAULTS[pair[0].fault].strikes_nodes]
+    for number, pair in enumerate(heavy):
+        ordered.insert(1 + 3 * number, pair)
+    return ordered
+
+
+def scenario_file(trial: Trial) -> str:
+    return f"{trial.name}.yaml"
+
+
+def _without(refs: Collection[Ref], others: Collection[Ref]) -> list[Ref]:
+    return [ref for ref in refs if ref not in others]
+
+
+def _dealt_with(trial: Trial, seen: Observation) -> set[Ref]:
+    if seen.problem:
+        return set(trial.workloads)
+    return {trial.workloads[0], *scenarios.struck(trial, seen, fully=True)}
+
+
+def _availability(setup: Setup, ref: Ref, harm: Harm) -> dict[str, Any]:
+    service, within = setup.application.services[ref], setup.options.within_of(ref)
+    limit = {"within": format_duration(within)}
+    # An outage that counts as down only at the worst phase of the timers would pass a check of its length.
+    if harm.outcome == "degraded" or (harm.outcome == "down" and harm.silence - harm.luck < within):
+        limit = {"atLeast": "100%"}
+    clients = scenarios.kept_name(service) if harm.is_of_kept else service.name
+    return {"availability": {"workload": clients, "during": "aftermath", **limit}}

@@ -1,0 +1,138 @@
+"""Causes that lie in there being only one pod."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of, namespace_of
+from cluster._survive.application.disks import disks_of
+from cluster._survive.application.model import Workload, notices_hangs
+from cluster._survive.causes.kinds.evidence import Case
+from cluster._survive.causes.kinds.kind import Account, Kind, Mend
+from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
+
+DOUBLES = f"It doubles the workload's resources and connections. {ROLLS_OUT}"
+SEVERAL_COPIES = (
+    "Two copies of the program may run at once. It keeps no sessions, counters or other state in its own memory or "
+    "files, and does no work that must happen only once, unless it elects a leader for that."
+)
+_OF_ONE_POD = {"emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"}
+_OVERLAP = (
+    "Its rolling update may run two copies for a moment. If that must never happen, use the strategy Recreate, with "
+    "which no rollout is without an outage."
+)
+
+
+def _lost_its_only_pod(case: Case) -> bool:
+    if not case.is_alone or case.workload.ref.kind == "Pod":
+        return False
+    if case.fault_name == "upgrade":  # it has evicted the pods beside this one too
+        return False
+    if case.fault_name == "hang":  # otherwise the outage lasts because nothing ends the hang
+        return notices_hangs(case.server.get("livenessProbe"))
+    return True
+
+
+def why_not_two(it: Subject) -> str:
+    """Returns why a workload gets no patch for a second replica, or ""."""
+    if it.workload.autoscaler and (why := it.why_unpatchable(it.workload.autoscaler)):
+        return why
+    for obj in it.application.set_aside:
+        target = dict_or_empty(dict_or_empty(obj.get("spec")).get("scaleTargetRef"))
+        if target.get("name") == it.ref.name and namespace_of(obj) in ("", it.ref.namespace):
+            return f"the {obj['kind']} {name_of(obj)} decides its replicas, so raise the minimum there"
+    return it.why_not_multiply()
+
+
+def second_replica(it: Subject) -> tuple[Object, ...]:
+    """Returns the patches for two replicas that stay apart. Ask `why_not_two` first."""
+    if it.workload.autoscaler is None:
+        return (it.pod_patch(it.spread(), replicas=2),)
+    scaled = it.patch({"minReplicas": 2}, it.workload.autoscaler)
+    return (scaled, it.pod_patch(it.spread())) if it.spread() else (scaled,)
+
+
+class OneReplica(Kind):
+    key = "one-replica"
+    trait = "one pod"
+
+    def harmed(self, case: Case) -> bool:
+        if case.fault.progress == "rollout":
+            return False  # a single replica can be rolled out without a gap, so the strategy is the cause
+        return _lost_its_only_pod(case) and case.nature is None
+
+    def account(self, it: Subject) -> Account:
+        if autoscaler := it.workload.autoscaler:
+            return Account(
+                f"The autoscaler of {it.title} lets it shrink to one replica.", autoscaler, "spec.minReplicas"
+            )
+        return Account(f"{it.title} has one replica.", it.ref, "spec.replicas")
+
+    def mend(self, it: Subject) -> Mend:
+        advice = "If the program can run twice, run two replicas and keep them apart."
+        if why := why_not_two(it):
+            return Mend.withheld(advice, why)
+        return Mend(advice, second_replica(it), SEVERAL_COPIES, DOUBLES, guards=("rollout",), adds_pods=True)
+
+
+class SingleInstance(Kind):
+    key = "single-instance"
+    trait = "one pod that may be alone on purpose"
+    category = "risk"
+
+    def harmed(self, case: Case) -> bool:
+        return _lost_its_only_pod(case) and case.nature is not None
+
+    def account(self, it: Subject) -> Account:
+        assert it.nature is not None
+        sentence = f"{it.title} has one pod, and may be alone on purpose: {it.nature.sign}."
+        return Account(sentence, it.ref, "spec.replicas")
+
+    def mend(self, it: Subject) -> Mend:
+        assert it.nature is not None
+        advice = [it.nature.advice, *_fate_of_its_data(it)]
+        if it.ref.kind == "StatefulSet" or any(disk.is_exclusive for _, disk in disks_of(it.application, it.workload)):
+            advice.append("On a lost node it stays down until the node is back, deleted or tainted out-of-service.")
+        if _stops_its_pod_first(it.workload):
+            advice.append("Its maxUnavailable lets each rollout stop the only pod before the next is ready.")
+        if it.nature.keeps_data and _overlaps(it.workload):
+            advice.append(_OVERLAP)
+        return Mend(" ".join(advice))
+
+
+def _fate_of_its_data(it: Subject) -> Iterator[str]:
+    """The runs judge answers, so a pod that comes back empty counts as recovered there."""
+    if it.nature is None or not it.nature.keeps_data:
+        return
+    volumes = it.workload.pod.get("volumes") or ()
+    disks = [disk for _, disk in disks_of(it.application, it.workload)]
+    has_only_a_folder = not disks and any("hostPath" in volume for volume in volumes)
+    if has_only_a_folder or any(disk.stays_behind for disk in disks):
+        yield "It uses a folder of its node (hostPath), so a pod on another node begins without the data there."
+    elif not disks and all(volume.keys() & _OF_ONE_POD for volume in volumes):
+        yield "It has no persistent volume, so each deletion, drain and rollout loses all data that its pod holds."
+
+
+def _stops_its_pod_first(workload: Workload) -> bool:
+    update = (workload.spec.get("strategy") or {}).get("rollingUpdate") or {}
+    return views.int_or_percent(update.get("maxUnavailable", 0), workload.replicas, False) > 0
+
+
+def _overlaps(workload: Workload) -> bool:
+    update = (workload.spec.get("strategy") or {}).get("rollingUpdate")
+    return update is not None and update.get("maxSurge") not in (0, "0%")
+
+
+class NoController(Kind):
+    key = "no-controller"
+    trait = "no controller"
+
+    def harmed(self, case: Case) -> bool:
+        return case.workload.ref.kind == "Pod" and case.had_no_pod
+
+    def account(self, it: Subject) -> Account:
+        return Account(f"{it.title} has no controller that would replace it.", it.ref, "kind")
+
+    def mend(self, it: Subject) -> Mend:
+        return Mend("Make it a StatefulSet." if it.nature else "Make it a Deployment.")

@@ -1,0 +1,114 @@
+"""Causes that lie in how a pod ends."""
+
+from __future__ import annotations
+
+import re
+
+from cluster._kubernetes.api.meta import Object
+from cluster._survive.application.model import pre_stop_hook, pre_stop_sleep
+from cluster._survive.application.setup import LAG
+from cluster._survive.causes.kinds.evidence import Case
+from cluster._survive.causes.kinds.kind import Account, Kind, Mend
+from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
+from cluster._survive.trials import grounds
+
+PRE_STOP = 5
+"""Seconds for which a mended pod goes on serving after its deletion has begun."""
+_USUAL_GRACE = 30
+_FIRST_WITH_SLEEP = 30
+"""The minor version of Kubernetes from which a hook can sleep without a program in the image."""
+
+
+def _grace(it: Subject) -> int:
+    return int(it.workload.pod["terminationGracePeriodSeconds"])
+
+
+def _is_cut_short(it: Subject) -> bool:
+    return LAG < pre_stop_sleep(it.container) and _grace(it) < pre_stop_sleep(it.container)
+
+
+def _why_no_sleep(it: Subject) -> str:
+    for node in it.application.objects("Node"):
+        version = ((node.get("status") or {}).get("nodeInfo") or {}).get("kubeletVersion", "")
+        if (found := re.match(r"v1\.(\d+)", version)) and int(found[1]) < _FIRST_WITH_SLEEP:
+            return f"your Kubernetes {version} has no hook `sleep`, and the image may have no such program"
+    return it.why_not_restart()
+
+
+def _sleeping(it: Subject, advice: str, seconds: int) -> Mend:
+    """Returns a mend that lets every container sleep that has no hook, so that no sidecar ends before the server."""
+    if why := _why_no_sleep(it):
+        return Mend.withheld(advice, why)
+    hook = {"lifecycle": {"preStop": {"sleep": {"seconds": seconds}}}}
+    hasty = [container for container in it.workload.containers if not pre_stop_hook(container)]
+    if not hasty:
+        return Mend.withheld(advice, "it would have to change a hook of yours")
+    pod: Object = {"containers": [{"name": container["name"], **hook} for container in hasty]}
+    if _grace(it) < _USUAL_GRACE:  # the sleep counts against it, and the program must keep its own time
+        pod["terminationGracePeriodSeconds"] = _grace(it) + seconds
+    cost = f"Each pod takes {seconds} s longer to end, and the hook needs Kubernetes 1.{_FIRST_WITH_SLEEP}. {ROLLS_OUT}"
+    return Mend(advice, (it.pod_patch(pod),), cost=cost)
+
+
+class NoGracefulShutdown(Kind):
+    key = "no-graceful-shutdown"
+    trait = "pods that stop while requests still come"
+    gain = "no pod ended while it still got requests"
+
+    def harmed(self, case: Case) -> bool:
+        early = [pod for pod in case.leaving if case.ended_early(pod, case.server)]
+        return case.fault.replaces_pods and any(map(case.failed_at_handover, early))
+
+    def account(self, it: Subject) -> Account:
+        sentence = f"The pods of {it.title} stop as soon as they are deleted, while requests still come for about "
+        sentence += f"{LAG:g} s."
+        assumes = () if it.setup.is_real else (grounds.SIGTERM,)
+        if _is_cut_short(it):
+            return Account(sentence, it.ref, f"{it.workload.pod_path}.terminationGracePeriodSeconds")
+        return Account(sentence, it.ref, it.path("lifecycle.preStop"), assumes)
+
+    def mend(self, it: Subject) -> Mend:
+        if it.workload.replicas == 1 and it.nature and it.nature.keeps_data:
+            advice = "A preStop hook would hide that, but only by letting two copies serve side by side for longer."
+            return Mend.withheld(advice, it.nature.sign)
+        if _is_cut_short(it):
+            return self._longer_grace(it)
+        if pre_stop_hook(it.container):
+            advice = f"Unless your preStop hook waits already, let it begin with a sleep of {PRE_STOP} s."
+            return Mend.withheld(advice, "it would have to change a hook of yours")
+        advice = f"Go on serving for {PRE_STOP} s with a preStop hook. A cloud's load balancer that sends to the pods "
+        return _sleeping(it, f"{advice}directly may need longer.", PRE_STOP)
+
+    def _longer_grace(self, it: Subject) -> Mend:
+        advice = "Give the pods a grace period that is longer than their preStop hook, which it cuts short."
+        if why := it.why_not_restart():
+            return Mend.withheld(advice, why)
+        grace = max(_USUAL_GRACE, 2 * pre_stop_sleep(it.container))
+        cost = f"A pod may take {grace} s to end. {ROLLS_OUT}"
+        return Mend(advice, (it.pod_patch({"terminationGracePeriodSeconds": grace}),), cost=cost)
+
+
+class SidecarEndsFirst(Kind):
+    key = "sidecar-ends-first"
+    trait = "a sidecar that ends before the server"
+
+    def harmed(self, case: Case) -> bool:
+        if not case.setup.is_real or not case.fault.replaces_pods:
+            return False  # no simulated program calls its sidecar
+        sidecars = [container for container in case.workload.containers if container != case.server]
+        for pod in case.leaving:
+            has_lost_one = any(case.ended_early(pod, sidecar) for sidecar in sidecars)
+            if has_lost_one and not case.ended_early(pod, case.server) and case.failed_at_handover(pod):
+                return True
+        return False
+
+    def account(self, it: Subject) -> Account:
+        others = [container for container in it.workload.containers if container != it.container]
+        sidecar = min(others, key=pre_stop_sleep)
+        sentence = f"The container {sidecar['name']} of {it.title} stops as soon as its pod is deleted, while "
+        sentence += f"{it.container['name']} still serves and needs it."
+        return Account(sentence, it.ref, it.path("lifecycle.preStop", sidecar))
+
+    def mend(self, it: Subject) -> Mend:
+        advice = "Let it wait too, or make it an init container with `restartPolicy: Always`, which ends last."
+        return _sleeping(it, advice, min(max(PRE_STOP, pre_stop_sleep(it.container)), _USUAL_GRACE))

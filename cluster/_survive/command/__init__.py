@@ -1,0 +1,1 @@
+"""Takes the user's arguments (`request`) through all stages (`study`), for every entrance."""

@@ -1,0 +1,42 @@
+"""Writes an answer into its folder, in the forms for people, for build servers and for programs."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from urllib.parse import quote
+
+from cluster._survive.command.answer_folder import ANSWER, JUNIT, AnswerFolder
+from cluster._survive.report import layout, page, records, sarif
+from cluster._survive.report.result import Survival
+from cluster._survive.sources import kustomizations
+
+JSON, MARKDOWN, PAGE, SARIF = ANSWER, "summary.md", "survive.html", "survive.sarif"
+_PUBLIC = 0o644
+
+
+def write(survival: Survival, folder: AnswerFolder) -> None:
+    """Writes an answer that has passed the filter. The JSON comes last, since it marks the answer as finished."""
+    texts = {
+        JUNIT: records.junit(survival),
+        MARKDOWN: layout.markdown(survival),
+        PAGE: page.render(survival),
+        SARIF: json.dumps(sarif.to_sarif(survival, _locate), indent=1) + "\n",
+        JSON: json.dumps(records.to_data(survival), indent=1) + "\n",
+    }
+    for name, text in texts.items():
+        folder.write(name, text, _PUBLIC)
+
+
+def _locate(place: str) -> tuple[str, int] | None:
+    """Returns the file of a place as its repository names it, and its line."""
+    name, _, line = place.rpartition(":")
+    if not line.isdecimal():
+        name, line = place, "1"
+    file = (kustomizations.file_in(Path(name)) if name else None) or Path(name)
+    if not os.path.isfile(file):
+        return None
+    whole = Path(os.path.abspath(file))
+    top = next((folder for folder in whole.parents if os.path.exists(folder / ".git")), Path.cwd())
+    return quote(whole.relative_to(top).as_posix()) if whole.is_relative_to(top) else whole.as_uri(), int(line)

@@ -1,0 +1,142 @@
+"""The one filter that everything passes on its way out of `survive`: the answer, progress, errors and files.
+
+The answer is masked as a value, before it is worded, wrapped or escaped. So the screen, the page and the other forms
+need not take care. A file that would not work with a mask keeps the value, and says so in its first line.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import fields, is_dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from cluster._base.documents.reader import read_text
+from cluster._base.errors import UsageError
+from cluster._experiments.history.credentials import is_credential, query_values
+from cluster._experiments.history.secret_values import MASK, SecretsAndCredentials
+from cluster._experiments.report.code_spans import changed
+from cluster._survive.application import stand_ins
+from cluster._survive.application.options import Options
+from cluster._survive.report.result import Survival
+from cluster._survive.sources import kustomizations
+from cluster._survive.sources.chart_values import VALUES, known_values
+from cluster._survive.trials.executor import Step
+
+WARNING = "# This file needs the value of a Secret, a password or a token, and holds it. Do not publish it.\n"
+_PROSE = (
+    *("services", "notes", "untried", "problem", "sentence", "advice", "condition", "cost", "event", "gain"),
+    *("entrance", "claim", "reason", "hint", "mended", "left_out"),
+)
+"""The fields of an answer that can quote the input. The others hold names, paths and keys, which must stay as they are
+even if a Secret has a value such as `rollout`."""
+_ASSIGNMENT = re.compile(r"(?:\\.|\{[^}]*\}|[^,])+")
+"""One --set can hold several, with commas between them."""
+
+
+class OutputFilter:
+    """Learns the secret values of one command, and keeps them out of its output."""
+
+    def __init__(self) -> None:
+        self.secrets = SecretsAndCredentials(placeholder=stand_ins.VALUE)
+        self._files_with_secrets: set[str] = set()
+
+    # ── learning ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    def learn_options(self, options: Options, settings: Iterable[str]) -> None:
+        """Learns what is secret in requests, in the judge's command, and in the `settings` of --set."""
+        requests = [stated.request for stated in options.services.values()]
+        command = options.judge.command if options.judge else ()
+        self.secrets.add(requests, options.urls, command, shlex.join(command))
+        # A parameter of any name may hold a token, as a header may.
+        for address in (*options.urls, *(request.get("path", "") for request in requests)):
+            self.secrets.add_values(query_values(address))
+        for assignment in assignments_in(settings):
+            name, has_value, value = assignment.partition("=")
+            self.secrets.add({name: value})
+            if not has_value:  # it is the rest of a value with a comma, which helm's error will quote
+                self.secrets.add_values([assignment])
+
+    def learn_files(self, paths: Iterable[str]) -> None:
+        """Learns from files as they are written, and from the main file of each chart or kustomize folder."""
+        for path in map(Path, paths):
+            file = path
+            if os.path.isdir(path):
+                file = kustomizations.file_in(path) or path / VALUES
+            if os.path.isfile(file):  # a pipe can be read only once
+                with suppress(UsageError):
+                    self.secrets.add_file(read_text(file))
+
+    def learn_chart(self, chart: Path) -> None:
+        """Learns from the defaults of a chart and its subcharts, which a template may render without their names."""
+        defaults = known_values(chart).items()
+        self.secrets.add({".".join(key): value for key, value in defaults if not isinstance(value, Mapping)})
+
+    # ── masking ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def answer(self, survival: Survival) -> Survival:
+        masked: Survival = self._masked(survival)
+        return replace(masked, files_with_secrets=tuple(sorted(self._files_with_secrets)))
+
+    def step(self, step: Step) -> Step:
+        return replace(step, problem=self.secrets.in_text(step.problem))
+
+    def file(self, name: str, text: str) -> str:
+        """Returns what to write into a file of a study. Only a log does without the values."""
+        if name.endswith(".log"):
+            return self.secrets.in_text(text)
+        if not self.secrets.lines_in(text):
+            self._files_with_secrets.discard(name)
+            return text
+        self._files_with_secrets.add(name)
+        return WARNING + text
+
+    def assignment(self, assignment: str) -> str:
+        """Masks one KEY=VALUE of --set."""
+        name, _, value = assignment.partition("=")
+        unescaped = re.sub(r"\\(.)", r"\1", value)
+        items = [unescaped, *unescaped.strip("{}").split(",")]
+        if is_credential(name, value) or any(map(self.secrets.is_ingredient, items)):
+            return f"{name}={MASK}"
+        return self.secrets.in_text(assignment)
+
+    def error(self, error: UsageError) -> UsageError:
+        """Masks the error itself, so that a traceback in a user's program shows no other."""
+        mask = self.secrets.in_text
+        error.args = (mask(error.args[0]),)
+        error.place, error.remedy = mask(error.place), mask(error.remedy)
+        return error
+
+    @contextmanager
+    def masking_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except UsageError as error:
+            raise self.error(error) from None
+
+    def _sentence(self, text: str) -> str:
+        if self.secrets.in_text(text) == text:
+            return text
+        return changed(text, self.secrets.in_text)
+
+    def _masked(self, value: Any, field: str = "") -> Any:
+        if isinstance(value, str):
+            return self._sentence(value) if field in _PROSE else value
+        if isinstance(value, Mapping):
+            return {key: self._masked(inner, field) for key, inner in value.items()}
+        if is_dataclass(value) and not isinstance(value, type):
+            names = [member.name for member in fields(value)]
+            return replace(value, **{name: self._masked(getattr(value, name), name) for name in names})
+        if hasattr(value, "_fields"):
+            return value._make(map(self._masked, value, value._fields))
+        if isinstance(value, tuple):
+            return tuple(self._masked(item, field) for item in value)
+        return value
+
+
+def assignments_in(settings: Iterable[str]) -> list[str]:
+    return [assignment for setting in settings for assignment in _ASSIGNMENT.findall(setting)]

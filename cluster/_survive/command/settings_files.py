@@ -1,0 +1,61 @@
+"""Finds and reads the files that a team keeps beside its manifests: `survive.yaml`, and an earlier answer."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Sequence
+from pathlib import Path
+
+from cluster._base.documents.reader import read_text
+from cluster._base.errors import UsageError
+from cluster._survive.command import settings
+from cluster._survive.command.answer_folder import ANSWER
+from cluster._survive.command.output_filter import OutputFilter
+from cluster._survive.command.settings import Settings
+from cluster._survive.report import baseline
+from cluster._survive.report.baseline import Baseline
+
+NONE = "none"
+_OF_ANOTHER_KIND = re.compile(r"""^["']?(apiVersion|capstan|jobs|stages|tasks|steps)["']?\s*:""", re.MULTILINE)
+"""A manifest, a scenario or a workflow may well have the same name."""
+
+
+def find_settings(given: str, paths: Sequence[str], output: OutputFilter) -> Settings:
+    """Returns what the file `given` states. Without one, that of the first path's folder counts, or else that of the
+    nearest folder above it, up to the current one."""
+    if given:
+        return Settings() if given == NONE else _read(read_text(Path(given)), Path(given), output)
+    for folder in _folders_to_search(paths):
+        file = folder / settings.NAME
+        if file.is_file() and not _OF_ANOTHER_KIND.search(text := read_text(file)):
+            return _read(text, file, output)
+    return Settings()
+
+
+def _read(text: str, file: Path, output: OutputFilter) -> Settings:
+    output.secrets.add_file(text)  # first, since an error may quote the file
+    return settings.read(text, file)
+
+
+def _folders_to_search(paths: Sequence[str]) -> list[Path]:
+    if not paths or paths[0] == "-":
+        return [Path()]
+    first = Path(paths[0]) if os.path.isdir(paths[0]) else Path(paths[0]).parent
+    inside = Path(os.path.relpath(first))
+    # The file of the current folder is about the manifests below it, and no others.
+    return [first] if inside.parts[:1] == ("..",) else [inside, *inside.parents]
+
+
+def read_baseline(given: str) -> Baseline:
+    """Takes the `survive.json` of an earlier answer, or its folder."""
+    file = Path(given, ANSWER) if os.path.isdir(given) else Path(given)
+    if not file.exists():
+        remedy = "make it with `survive --out FOLDER` on the earlier manifests, and name that folder"
+        raise UsageError("there is no such answer", place=str(file), remedy=remedy)
+    try:
+        data = json.loads(read_text(file))
+    except (ValueError, RecursionError):
+        data = None
+    return baseline.read(data, str(file))

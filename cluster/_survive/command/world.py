@@ -1,0 +1,98 @@
+"""Chooses between real containers and the simulator, by the images that are at hand, and then the pod network."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+from cluster._base.address_plan import LOOPBACK, PRIVATE
+from cluster._base.errors import UsageError
+from cluster._base.program import command_line
+from cluster._base.state_search import find_images
+from cluster._containers.images.catalogue import CATALOGUE, why_missing
+from cluster._containers.images.entry_point import is_absent, short_name
+from cluster._containers.images.reference import Reference
+from cluster._containers.images.registry import Registry
+from cluster._entrances.admin.pod_network_choice import best_pod_network, described, require_private_network
+from cluster._experiments.scenario.model import WORLDS
+from cluster._kubernetes.api import views
+from cluster._survive.application.model import Application
+from cluster._survive.phrases import listed
+from cluster._world.proc.platform import require_linux
+
+
+class World(NamedTuple):
+    """Says where the application runs.
+
+    `notes` say what the choice costs. Small built-in programs run in the place of the images `imitated`."""
+
+    name: str
+    notes: tuple[str, ...] = ()
+    imitated: tuple[str, ...] = ()
+
+
+def choose_world(application: Application, wanted: str, directory: Path) -> World:
+    if wanted not in ("", *WORLDS):
+        raise UsageError(f"unknown world {wanted!r}", place="--world", remedy=f"one of {', '.join(WORLDS)}")
+    if wanted == "sim":
+        return World("sim")
+    if wanted:
+        require_linux()
+    elif why := _obstacle():
+        return World("sim", (f"Real containers do not run here, because {why}.",))
+    if missing := [image for image in _unloaded(application, directory) if not _is_built_in(image)]:
+        commands = f"`{command_line('image', 'pull')}`, `image load` or `image build`"
+        if wanted:
+            raise UsageError(
+                f"not at hand: {listed(missing)}", place="--world proc", remedy=f"get them with {commands}"
+            )
+        return World("sim", (f"For real containers, get the images {listed(missing)} with {commands}.",))
+    return World("proc", imitated=imitated_images(application, directory))
+
+
+def imitated_images(application: Application, directory: Path) -> tuple[str, ...]:
+    """Returns the images for which something else runs than their own program. A built-in shell or Python does run
+    the user's own commands."""
+    unloaded = _unloaded(application, directory)
+    return tuple(image for image in unloaded if not _is_built_in(image) or CATALOGUE[short_name(image)].program)
+
+
+def choose_pod_network(wanted: str, world: str) -> tuple[str, list[str]]:
+    """Returns the pod network, and sentences about it. Simulated pods gain nothing from private addresses."""
+    if not wanted and world == "sim":
+        return LOOPBACK, []
+    if wanted == PRIVATE and world == "proc":
+        require_private_network("--pod-network private")
+    name, sentence = (wanted, described(wanted)) if wanted else best_pod_network()
+    return name, [sentence]
+
+
+def _obstacle() -> str:
+    if sys.platform != "linux":
+        return "they need Linux"
+    from cluster._world.proc.sandbox import support
+
+    return (why := support.unavailable()) and f"namespaces are forbidden ({why})"
+
+
+def _unloaded(application: Application, directory: Path) -> list[str]:
+    registry = Registry(find_images(directory))
+    templates = (
+        template for ref, template in application.templates() if ref in application.workloads or ref.kind == "Job"
+    )
+    images = dict.fromkeys(image for template in templates for image in views.images(template))
+    return [image for image in images if (name := _reference(image)) is None or registry.find(name) is None]
+
+
+def _is_built_in(image: str) -> bool:
+    name = _reference(image)
+    return name is not None and not is_absent(image) and not why_missing(name)
+
+
+def _reference(image: str) -> Reference | None:
+    """Returns None for a placeholder that a pipeline replaces. The simulator needs no name."""
+    try:
+        return Reference.parse(image)
+    except UsageError:
+        return None

@@ -1,0 +1,102 @@
+"""The texts of the user's files as a diff would leave them. Nothing here writes to those files."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from cluster._base.errors import UsageError
+from cluster._experiments.history.secret_values import SecretsAndCredentials
+from cluster._survive.patches import hunks, yaml_edits
+
+
+class Unfit(Exception):
+    """A patch cannot be put into the user's files. The text completes "Not in the diff, because ..."."""
+
+
+class Files:
+    """`changed` has the new text of each file by its real path, since git applies nothing through a link."""
+
+    def __init__(self) -> None:
+        self.changed: dict[Path, str] = {}
+
+    def text(self, file: Path) -> str:
+        real = real_path(file)
+        return self.changed[real] if real in self.changed else _original(real)
+
+    def write(self, file: Path, text: str) -> None:
+        self.changed[real_path(file)] = text
+
+    def rewrite(self, file: Path, change: Callable[[Any], Any]) -> None:
+        try:
+            self.write(file, yaml_edits.rewritten(self.text(file), change))
+        except yaml_edits.Shared:
+            raise Unfit(f"an anchor in {file.name} would carry it to another place") from None
+        except (ValueError, UsageError, yaml.YAMLError):
+            raise Unfit(f"{file.name} could not be changed in place") from None
+
+    def new_file(self, folder: Path, stem: str, suffix: str) -> Path:
+        """Returns a path that neither the user nor this draft has."""
+        names = (f"{stem}{f'-{number}' if number > 1 else ''}{suffix}" for number in range(1, 1000))
+        free = (folder / name for name in names if not os.path.lexists(folder / name))
+        return next(file for file in free if real_path(file) not in self.changed)
+
+    def touches(self, files: Iterable[Path]) -> bool:
+        return any(real_path(file) in self.changed for file in files)
+
+    def copy_into(self, mirror: Path, files: Iterable[Path]) -> None:
+        """Writes these files and the changed ones below `mirror`, each under its whole path."""
+        for file in {*files, *self.changed}:
+            copy = mirrored(mirror, file)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            copy.write_bytes(self.text(file).encode() if self.touches([file]) else file.read_bytes())
+
+    def diff(self, secrets: SecretsAndCredentials) -> tuple[str, Path]:
+        """Returns a unified diff, and the folder in which to apply it: the current one, if all files are below it."""
+        here = real_path(Path.cwd())
+        root = here
+        if not all(file.is_relative_to(here) for file in self.changed):
+            root = Path(os.path.commonpath([file.parent for file in self.changed]))
+        return "".join(line for file in sorted(self.changed) for line in self._diff_of(file, root, secrets)), root
+
+    def _diff_of(self, file: Path, root: Path, secrets: SecretsAndCredentials) -> Iterator[str]:
+        # Without git's own header line, git takes the paths from the current folder, and not from the repository's top.
+        old, new = (_quoted(f"{side}/{file.relative_to(root)}") for side in "ab")
+        before = _original(file)
+        secrets.add_file(before)  # it may have a value that another file overrides, and so no object has
+        found = hunks.hunks_of(before, self.changed[file], secrets.lines_in(before, is_source=True))
+        if found:
+            yield f"--- {old if file.exists() else '/dev/null'}\n+++ {new}\n"
+        for hunk in found:
+            # A short value is known only by its place in the file. In the diff, the filter knows it by its line.
+            secrets.add_values(line.text.strip() for line in hunk if line.is_secret)
+            yield hunks.text_of(hunk)
+
+
+def real_path(file: Path) -> Path:
+    return Path(os.path.realpath(file))
+
+
+def mirrored(mirror: Path, path: Path) -> Path:
+    return mirror / path.relative_to(path.anchor)
+
+
+def _original(file: Path) -> str:
+    try:
+        return file.read_bytes().decode()
+    except FileNotFoundError:
+        return ""
+    except (OSError, UnicodeError):
+        raise Unfit(f"{file.name} cannot be read as UTF-8") from None
+
+
+def _quoted(name: str) -> str:
+    if not name.isprintable() or set(name) & set('"\\'):
+        escaped = re.sub(rb'[^ -~]|["\\]', lambda byte: b"\\%03o" % byte[0][0], os.fsencode(name))
+        return f'"{escaped.decode()}"'
+    return f"{name}\t" if " " in name else name

@@ -1,0 +1,173 @@
+"""Drafts one diff of the user's files for a set of patches, and reads the application from that draft again."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._kubernetes.api.meta import Object, name_of
+from cluster._survive.application.intake import take_in
+from cluster._survive.application.model import Application, Manifest, Ref
+from cluster._survive.patches.drafts import Files, Unfit
+from cluster._survive.patches.mend_chart import Chart, Objects
+from cluster._survive.patches.mend_files import PlainFile
+from cluster._survive.patches.mend_overlay import Overlay
+from cluster._survive.patches.mending import Draft, Value, Wish, differing
+from cluster._survive.sources import kustomizations
+from cluster._survive.sources.reading import Sources, as_installed
+
+_MISRENDERED = "your files did not give the patched object when they were read again with it"
+_Form = Chart | Overlay | PlainFile
+
+
+class _Failed(Exception):
+    """Raised if at least one of the `suspects` does not fit."""
+
+    def __init__(self, suspects: Sequence[Wish], reason: str) -> None:
+        super().__init__(reason)
+        self.suspects = suspects
+
+
+class Editor:
+    """The `Editor` of a study, for the `application` that was read from these sources."""
+
+    def __init__(self, sources: Sources, application: Application) -> None:
+        self._sources = sources
+        self._application = application
+        self._renderings: dict[str, Objects] = {}
+        self._by_source: dict[str, list[Manifest]] = {}
+        self._homes: dict[Ref, list[str]] = {}
+        """The sources that have each object. An identical copy of it has to change too."""
+        for manifest in sources.manifests:
+            self._by_source.setdefault(manifest.source, []).append(manifest)
+            self._homes.setdefault(Ref.of(manifest.object), []).append(manifest.source)
+
+    def draft(self, wishes: Sequence[Wish]) -> Draft:
+        left_out: dict[str, str] = {}
+        while wishes := [wish for wish in wishes if wish.id not in left_out]:
+            try:
+                attempt = self._attempt(wishes)
+            except _Failed as failure:
+                left_out |= self._culprits(failure)
+                continue
+            if isinstance(attempt, Draft):
+                return replace(attempt, left_out=left_out)
+            left_out |= attempt
+        return Draft("", "", self._application, left_out)
+
+    def _culprits(self, failure: _Failed) -> dict[str, str]:
+        """Returns at least one wish with its reason. Halves are tried, so that one wish does not cost all of a file."""
+        middle = len(failure.suspects) // 2
+        halves = failure.suspects[:middle], failure.suspects[middle:]
+        found: dict[str, str] = {}
+        for half in halves if middle else ():
+            try:
+                self._attempt(half)
+            except _Failed as inner:
+                found |= self._culprits(inner)
+        return found or {failure.suspects[-1].id: str(failure)}
+
+    def _attempt(self, wishes: Sequence[Wish]) -> Draft | dict[str, str]:
+        """Returns the draft with all wishes, or else those that no value of a chart reaches. Raises _Failed."""
+        files, values, unreached = Files(), dict[str, Value](), dict[str, str]()
+        by_source, forms = self._wishes_by_source(wishes), dict[str, _Form]()
+        for source, own in by_source.items():
+            with _blaming(own, source):
+                form = forms[source] = self._form_of(source)
+                own = [wish._replace(patches=tuple(self._patches_in(source, wish))) for wish in own]
+                if isinstance(form, Chart):
+                    unreached |= _unreached(form, own)
+                    values |= form.mend(files, self._sources.output.secrets)
+                else:
+                    form.mend(files, *self._sorted_out(own))
+        if unreached:
+            return unreached
+        rendered = dict(self._by_source)
+        for source in self._by_source:  # one without a wish may share a base or a file of values with another
+            with _blaming(by_source.get(source, wishes), source):
+                form = forms.get(source) or self._form_of(source)
+                if form.is_touched(files):
+                    rendered[source] = form.read(files)
+        application = self._read(rendered, wishes)
+        diff, root = files.diff(self._sources.output.secrets)
+        return Draft(diff, str(root), application, {}, values)
+
+    def _wishes_by_source(self, wishes: Sequence[Wish]) -> dict[str, list[Wish]]:
+        found: dict[str, list[Wish]] = {}
+        for wish in wishes:
+            for source in dict.fromkeys(each for change in wish.patches for each in self._homes_of(change, wish)):
+                found.setdefault(source, []).append(wish)
+        return found
+
+    def _homes_of(self, change: Object, wish: Wish) -> list[str]:
+        """A new object goes to the workload that it is for."""
+        return self._homes.get(Ref.of(change)) or [self._application.manifests[wish.workload].source]
+
+    def _sorted_out(self, wishes: Sequence[Wish]) -> tuple[dict[Ref, list[Object]], list[Object]]:
+        """Returns the patches of each object, and the new objects."""
+        patches: dict[Ref, list[Object]] = {}
+        added = []
+        for wish in wishes:
+            for change in wish.patches:
+                if Ref.of(change) in self._homes:
+                    patches.setdefault(Ref.of(change), []).append(change)
+                elif self._application.manifests[wish.workload].names_namespace:
+                    added.append(change)
+                else:  # the user chooses the namespace when they install
+                    added.append({**change, "metadata": {"name": name_of(change)}})
+        return patches, added
+
+    def _patches_in(self, source: str, wish: Wish) -> Iterator[Object]:
+        return (change for change in wish.patches if source in self._homes_of(change, wish))
+
+    def _form_of(self, source: str) -> _Form:
+        if helm := self._sources.charts.get(source):
+            return Chart(Path(source), helm, self._by_source[source], self._renderings)
+        if kustomizations.file_in(Path(source)):
+            return Overlay(Path(source), self._sources.namespace, self._by_source[source])
+        return PlainFile(Path(source), self._sources.namespace)
+
+    def _read(self, rendered: dict[str, list[Manifest]], wishes: Sequence[Wish]) -> Application:
+        """Returns the application of the draft. Raises _Failed if its objects are not as they should be.
+
+        A chart may make more of a value than was asked, and that is for the runs to judge."""
+        try:
+            application = take_in(as_installed([each for own in rendered.values() for each in own])[0])[0]
+            meant = self._application.patched(each for wish in wishes for each in wish.patches)
+        except (UsageError, StatusError):
+            raise _Failed(wishes, _MISRENDERED) from None
+        of_charts = {Ref.of(each.object) for source in self._sources.charts for each in rendered.get(source, ())}
+        for source, own in self._wishes_by_source(wishes).items():
+            if source in self._sources.charts:  # its budgets have names of the chart's choosing
+                of_charts.update(Ref.of(change) for wish in own for change in self._patches_in(source, wish))
+        if wrong := differing(application, meant) - of_charts:
+            suspects = [wish for wish in wishes if any(Ref.of(change) in wrong for change in wish.patches)]
+            if suspects:
+                raise _Failed(suspects, _MISRENDERED)
+            raise _Failed(wishes, f"it would also change {meant.title_of(min(wrong))}")
+        return application
+
+
+def _unreached(chart: Chart, wishes: Sequence[Wish]) -> dict[str, str]:
+    reasons = {}
+    for wish in wishes:
+        try:
+            chart.take(wish, wishes)
+        except Unfit as error:
+            reasons[wish.id] = str(error)
+    return reasons
+
+
+@contextmanager
+def _blaming(wishes: Sequence[Wish], source: str) -> Iterator[None]:
+    try:
+        yield
+    except Unfit as error:
+        raise _Failed(wishes, str(error)) from None
+    except (UsageError, StatusError):
+        raise _Failed(wishes, f"{source} does not render with it") from None
+    except OSError as error:
+        raise _Failed(wishes, f"{source} could not be copied ({error.strerror or 'a file is unreadable'})") from None

@@ -1,0 +1,128 @@
+"""Puts patches into a kustomize folder, as files that its kustomization lists. Its bases stay as they are."""
+
+from __future__ import annotations
+
+import re
+import tempfile
+from collections.abc import Mapping, Sequence
+from functools import cached_property, partial, reduce
+from pathlib import Path
+from typing import Any
+
+from cluster._base.documents import reader
+from cluster._kubernetes.api import patch
+from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
+from cluster._survive.application.model import Manifest, Ref
+from cluster._survive.patches import yaml_edits
+from cluster._survive.patches.drafts import Files, mirrored, real_path
+from cluster._survive.sources import kustomizations
+from cluster._survive.trials.scenarios import to_yaml
+
+_MERGE_KEYS = {"containers": "name", "initContainers": "name", "topologySpreadConstraints": "topologyKey"}
+
+
+class Overlay:
+    """One kustomize folder. `manifests` are the objects that it renders to."""
+
+    def __init__(self, folder: Path, namespace: str, manifests: Sequence[Manifest]) -> None:
+        self._folder = real_path(folder)
+        self._file = kustomizations.file_in(self._folder) or self._folder / kustomizations.FILE_NAMES[0]
+        self._fields = dict_or_empty(reader.load(reader.read_text(self._file), str(self._file)))
+        self._namespace = namespace
+        self._manifests = {Ref.of(manifest.object): manifest for manifest in manifests}
+
+    def mend(self, files: Files, patches: Mapping[Ref, Sequence[Object]], added: Sequence[Object]) -> None:
+        """Changes the draft. Raises Unfit."""
+        entries: dict[str, list[Any]] = {"resources": [], "patches": []}
+        counts = {}
+        for ref, own in patches.items():
+            name, spec = self._name_before(ref.name), reduce(_combined, (change["spec"] for change in own))
+            file = files.new_file(self._folder, f"{name}-{ref.kind.lower()}", ".patch.yaml")
+            files.write(file, to_yaml({**own[0], "metadata": {"name": name}, "spec": self._spelled_out(ref, spec)}))
+            entries["patches"].append({"path": file.name, "target": self._target(ref)})
+            if "replicas" in spec:
+                counts[ref.name] = spec["replicas"]
+        for obj in added:
+            metadata = {**obj["metadata"], "name": self._name_before(name_of(obj))}
+            if self._fields.get("namespace"):
+                metadata.pop("namespace", None)
+            file = files.new_file(self._folder, f"{metadata['name']}-{obj['kind'].lower()}", ".yaml")
+            files.write(file, to_yaml({**obj, "metadata": metadata}))
+            entries["resources"].append(file.name)
+        files.rewrite(self._file, partial(self._listing, entries, counts))
+
+    def _spelled_out(self, ref: Ref, spec: Object) -> Object:
+        """kustomize puts the entries of a patch first, so the patch names all containers to keep their order. And it
+        tells constraints apart by more than their topologyKey, so those are given whole."""
+        pod = dict(_pod_of(spec))
+        if not pod.keys() & _MERGE_KEYS.keys():
+            return spec
+        old = self._manifests[ref].object
+        new = _pod_of(yaml_edits.in_order_of(old, patch.apply(old, {"spec": spec}, "strategic"))["spec"])
+        for name in pod.keys() & _MERGE_KEYS.keys():
+            if _MERGE_KEYS[name] != "name":
+                pod[name] = new.get(name)
+                continue
+            given = {container["name"]: container for container in pod[name]}
+            pod[name] = [given.get(each["name"], {"name": each["name"]}) for each in new[name]]
+        return {**spec, "template": {**spec["template"], "spec": pod}}
+
+    def _name_before(self, name: str) -> str:
+        """A kustomization applies its patches before it changes names."""
+        prefix, suffix = (str(self._fields.get(key) or "") for key in ("namePrefix", "nameSuffix"))
+        return name.removeprefix(prefix).removesuffix(suffix)
+
+    def _target(self, ref: Ref) -> Object:
+        target = {"kind": ref.kind, "name": re.sub(r"\.", r"\\.", self._name_before(ref.name))}
+        if self._manifests[ref].names_namespace and not self._fields.get("namespace"):
+            target["namespace"] = ref.namespace
+        return target
+
+    def _listing(self, entries: Mapping[str, list[Any]], counts: Mapping[str, int], fields: Object) -> Object:
+        fields = {**fields, **{key: [*list_or_empty(fields.get(key)), *own] for key, own in entries.items() if own}}
+        if isinstance(fields.get("replicas"), list):  # these numbers are set after the patches
+            fields["replicas"] = [self._recounted(dict_or_empty(entry), counts) for entry in fields["replicas"]]
+        return fields
+
+    def _recounted(self, entry: Object, counts: Mapping[str, int]) -> Object:
+        found = [count for name, count in counts.items() if entry.get("name") in (name, self._name_before(name))]
+        return {**entry, "count": found[0]} if found else entry
+
+    @cached_property
+    def _whole(self) -> kustomizations.Kustomization:
+        return kustomizations.Kustomizations().at(self._folder)
+
+    @property
+    def _inputs(self) -> set[Path]:
+        return {self._file, *self._whole.files, *filter(None, map(kustomizations.file_in, self._whole.folders))}
+
+    def is_touched(self, files: Files) -> bool:
+        return files.touches(self._inputs)
+
+    def read(self, files: Files) -> list[Manifest]:
+        """Returns the objects that the draft renders to. Raises UsageError."""
+        with tempfile.TemporaryDirectory(prefix="capstan-") as place:
+            mirror = real_path(Path(place))
+            files.copy_into(mirror, self._inputs)
+            # The deepest come first, so that none is made through another link.
+            for named, real in sorted(self._whole.links.items(), reverse=True):
+                link = mirrored(mirror, named)
+                link.parent.mkdir(parents=True, exist_ok=True)
+                if not link.exists():
+                    link.symlink_to(mirrored(mirror, real))
+            copy = kustomizations.Kustomizations().at(mirrored(mirror, self._folder))
+            return copy.read(self._namespace, is_named=True).manifests
+
+
+def _pod_of(spec: Object) -> Object:
+    return dict_or_empty(dict_or_empty(spec.get("template")).get("spec"))
+
+
+def _combined(first: Any, second: Any, name: str = "") -> Any:
+    """Returns one strategic merge patch that does what the two do."""
+    if isinstance(first, dict) and isinstance(second, dict):
+        return first | {key: _combined(first.get(key), value, key) for key, value in second.items()}
+    if isinstance(first, list) and isinstance(second, list) and (key := _MERGE_KEYS.get(name)):
+        earlier, later = ({item[key]: item for item in items} for items in (first, second))
+        return list(_combined(earlier, later).values())
+    return second

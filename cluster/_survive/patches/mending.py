@@ -1,0 +1,105 @@
+"""Brings the patches together as one diff of the user's own files, and proves the application that this gives."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple, Protocol
+
+from cluster._kubernetes.api.meta import Object
+from cluster._survive.application.model import Application, Ref, checked
+from cluster._survive.causes.evidence import Lead
+from cluster._survive.patches.proofs import Prover
+
+_MOST_ROUNDS = 3
+_IN_ANY_ORDER = ("containers", "topologySpreadConstraints")
+
+
+class Wish(NamedTuple):
+    """The patches of one finding, which go into the diff together or not at all. `id` is the finding's."""
+
+    id: str
+    workload: Ref
+    patches: tuple[Object, ...]
+
+
+class Value(NamedTuple):
+    """The value of a chart that reaches a finding's field, and its place in the user's files."""
+
+    name: str
+    place: str
+
+
+@dataclass(frozen=True, slots=True)
+class Draft:
+    """A diff of files below `root`, and the `application` that they render to with it.
+
+    `left_out` says why a wish is not in it, and `values` which value of a chart fulfils one, both by its ID."""
+
+    diff: str
+    root: str
+    application: Application
+    left_out: Mapping[str, str] = field(default_factory=dict)
+    values: Mapping[str, Value] = field(default_factory=dict)
+
+
+class Editor(Protocol):
+    def draft(self, wishes: Sequence[Wish]) -> Draft:
+        """Changes copies of the user's files, and renders those."""
+
+
+class Mended(NamedTuple):
+    """The diff that was proved. `runs_of_its_own` is false if it gives just the application of the earlier proofs."""
+
+    draft: Draft | None
+    included: tuple[str, ...]
+    left_out: Mapping[str, str]
+    has_runs_of_its_own: bool = False
+
+
+def mend(application: Application, leads: Mapping[str, Lead], prover: Prover, editor: Editor) -> Mended:
+    """`leads` are all that have a patch, by their IDs. `application` includes the workloads that did not start."""
+    proved = application.patched(patch for lead in leads.values() for patch in lead.mend.patches)
+    left_out = {id: "it has not helped" for id, lead in leads.items() if not (lead.proof and lead.proof.helped)}
+    for number in range(1, _MOST_ROUNDS + 1):
+        wishes = [Wish(id, lead.cause.workload, lead.mend.patches) for id, lead in leads.items() if id not in left_out]
+        if not wishes:
+            return Mended(None, (), left_out)
+        draft = editor.draft(wishes)
+        left_out |= draft.left_out
+        included = {id: lead for id, lead in leads.items() if id not in left_out}
+        if not included:
+            return Mended(None, (), left_out)
+        changed = differing(draft.application, proved)
+        failures = prover.prove_diff(draft.application, changed, list(included.values()), f"diff-{number}")
+        if not failures:
+            return Mended(draft, tuple(included), left_out, bool(changed))
+        left_out |= {id: failures[lead.cause] for id, lead in included.items() if lead.cause in failures}
+    return Mended(None, (), dict.fromkeys(leads, "no set of the patches could be proved in this form") | left_out)
+
+
+def differing(one: Application, other: Application) -> set[Ref]:
+    """Returns the objects that only one application has, or whose specs differ in more than their spelling."""
+    refs = one.manifests.keys() ^ other.manifests.keys()
+    for ref in one.manifests.keys() & other.manifests.keys():
+        ours, theirs = one.manifests[ref].object, other.manifests[ref].object
+        if ours.get("spec") != theirs.get("spec") and _meaning(ours) != _meaning(theirs):
+            refs.add(ref)
+    return refs
+
+
+def _meaning(obj: Object) -> Any:
+    return essence(checked(obj).object.get("spec"))
+
+
+def essence(value: Any, name: str = "") -> Any:
+    """Returns the value of the field `name` in a form in which equal meanings are equal. Annotations are left out,
+    since charts keep checksums and random numbers there."""
+    if isinstance(value, dict):
+        fields = {key: essence(item, key) for key, item in value.items() if key != "annotations"}
+        return {key: item for key, item in fields.items() if item not in (None, {}, [])}
+    if not isinstance(value, list):
+        return value
+    items = list(map(essence, value))
+    return sorted(items, key=lambda item: json.dumps(item, sort_keys=True)) if name in _IN_ANY_ORDER else items

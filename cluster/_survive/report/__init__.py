@@ -1,0 +1,1 @@
+"""The answer as values (`result`), its `gate`, and its formats."""

@@ -1,0 +1,109 @@
+"""Reads an earlier answer, as far as the gate compares with it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from cluster._base.errors import UsageError
+from cluster._base.formats import FIELD, check_format
+from cluster._survive.application.model import Application
+from cluster._survive.application.options import names_of
+from cluster._survive.phrases import listed
+from cluster._survive.report import records
+from cluster._survive.report.entrances import chains_from
+from cluster._survive.report.result import Role
+from cluster._survive.trials.harm import Harm
+
+_AGAIN = "make it again from the earlier manifests, with the same options"
+
+
+class Earlier(NamedTuple):
+    """A finding of the earlier answer. `harmed` are the Services of its incidents, and `faults` their faults.
+    It `is_hidden` if it showed only with the patches of others."""
+
+    id: str
+    full_id: str
+    sentence: str
+    harmed: frozenset[str]
+    faults: frozenset[str]
+    cause: str
+    is_hidden: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Baseline:
+    """The answer in the file `place`. `names` has the name that it gave each Service, by NAME.NAMESPACE and by that
+    name itself. `harms` has its cells by fault and name, and `findings` lacks those that no manifest prevents.
+    `reach` has the Services that each entrance needed, with itself. It is None for an answer that does not say."""
+
+    place: str
+    world: str
+    faults: frozenset[str]
+    names: Mapping[str, str]
+    harms: Mapping[tuple[str, str], Harm]
+    findings: tuple[Earlier, ...]
+    reach: Mapping[str, Collection[str]] | None
+
+    def check_fits(self, application: Application, world: str, faults: Collection[str]) -> None:
+        """Raises UsageError unless it can be compared with an answer for this application."""
+        if not any(name in self.names for ref in application.services for name in names_of(ref)):
+            text = f"it is the answer for another application, with the Services {listed(self.services)}"
+            raise UsageError(text, place=self.place, remedy="name an earlier answer for this one")
+        if world != self.world:
+            text = f"it was made with --world {self.world}, and this answer would be made with --world {world}"
+            raise UsageError(text, place=self.place, remedy=f"give --world {self.world}, or {_AGAIN}")
+        if missing := [name for name in faults if name not in self.faults]:
+            text = f"it knows nothing of the fault {listed(missing)}"
+            raise UsageError(text, place=self.place, remedy=f"leave that out with --faults, or {_AGAIN}")
+
+    @property
+    def services(self) -> list[str]:
+        return list(dict.fromkeys(self.names.values()))
+
+
+def read(data: Any, place: str) -> Baseline:
+    """Takes what a `survive.json` holds. Raises UsageError if it is something else, or of a newer format."""
+    try:
+        check_format("the answer", data[FIELD], records.FORMAT, place)
+        return _baseline(data, place)
+    except UsageError as error:
+        raise UsageError(error.args[0], place=place, remedy=error.remedy) from None  # its status 1 would mean "down"
+    except (LookupError, TypeError, ValueError, AttributeError):
+        remedy = "name the file survive.json of an earlier answer, or its folder"
+        raise UsageError("it is no answer of `survive`", place=place, remedy=remedy) from None
+
+
+def _baseline(data: Mapping[str, Any], place: str) -> Baseline:
+    names = {name: name for name in map(str, data["services"])}
+    names |= {str(role["fullName"]): name for name, role in data.get("roles", {}).items()}
+    harms: dict[tuple[str, str], Harm] = {}
+    for row in data["table"]:
+        harms |= {(row["fault"], name): _harm(cell) for name, cell in row["services"].items() if "failed" in cell}
+    faults = frozenset([*(row["fault"] for row in data["table"]), *data["untried"]])
+    weighty = (each for each in data["findings"] if each["isFlaw"] or each.get("category", "inherent") != "inherent")
+    return Baseline(place, str(data["world"]), faults, names, harms, tuple(map(_earlier, weighty)), _reach(data))
+
+
+def _reach(data: Mapping[str, Any]) -> dict[str, Collection[str]] | None:
+    if "roles" not in data:
+        return None
+    roles = {name: Role(name, own["entrance"], needs=tuple(own["needs"])) for name, own in data["roles"].items()}
+    return {name: chains_from(name, roles).keys() for name, role in roles.items() if role.entrance}
+
+
+def _harm(cell: Mapping[str, Any]) -> Harm:
+    figures = float(cell["share"]), float(cell["seconds"]), float(cell["silence"])
+    ends = bool(cell["recovered"]), str(cell["blocks"])
+    return Harm(cell["outcome"], int(cell["failed"]), *figures, *ends, exit_status=cell.get("exitStatus"))
+
+
+def _earlier(finding: Mapping[str, Any]) -> Earlier:
+    """The first answers had no IDs. Theirs are made of the same parts, as far as they have them."""
+    subject = finding["workload"] or finding["object"].rpartition(" ")[2]
+    id = str(finding.get("id") or "/".join(filter(None, (finding["cause"], subject))))
+    harmed, faults = (frozenset(str(each[key]) for each in finding["incidents"]) for key in ("service", "fault"))
+    is_hidden = bool(harmed) and all(each["behind"] for each in finding["incidents"])
+    full_id, sentence = str(finding.get("fullId", "")), str(finding["sentence"])
+    return Earlier(id, full_id, sentence, harmed, faults, str(finding["cause"]), is_hidden)

@@ -1,0 +1,150 @@
+"""Finds where an application is entered and which Service needs which, and from that what takes each entrance down."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from cluster._survive.application.calls import named_services
+from cluster._survive.application.model import Ref, Service, is_for_metrics
+from cluster._survive.application.options import names_of
+from cluster._survive.application.routes import other_ways_in, routes_of
+from cluster._survive.application.setup import Setup
+from cluster._survive.causes.evidence import severity
+from cluster._survive.report.result import Finding, Role, Threat
+from cluster._survive.trials import grounds
+
+STATED, UNCALLED = "you have said so", "no other Service needs it"
+
+
+class _Needs(NamedTuple):
+    asked: tuple[str, ...]
+    ground: grounds.Ground | None
+    unasked: tuple[str, ...] = ()
+
+
+def roles_of(setup: Setup) -> dict[str, Role]:
+    """Returns the role of each Service that was asked: the entrances first, and those for metrics last."""
+    services = [setup.application.services[ref] for ref in setup.questions]
+    needs = {service.name: _needs(setup, service) for service in services}
+    ways_in = _ways_in(setup, services)
+    if not ways_in:
+        needed = {name for own in needs.values() for name in own.asked}
+        free = (each for each in services if setup.options.stated(each.ref).is_entrance is None)
+        ways_in = {each.name: UNCALLED for each in free if each.name not in needed and not _serves_metrics(each)}
+    roles = {}
+    for service in services:
+        name, way_in = service.name, ways_in.get(service.name, "")
+        full_name = f"{service.ref.name}.{service.ref.namespace}"
+        is_minor = _serves_metrics(service) and not way_in
+        roles[name] = Role(full_name, way_in, way_in == UNCALLED, is_minor, *needs[name])
+    return dict(sorted(roles.items(), key=lambda item: item[1].rank))
+
+
+def _serves_metrics(service: Service) -> bool:
+    return service.ref.name.endswith(("metrics", "exporter")) or all(map(is_for_metrics, service.ports))
+
+
+def _ways_in(setup: Setup, services: Sequence[Service]) -> dict[str, str]:
+    application = setup.application
+    routes = [*other_ways_in(application), *((route.service, route.owner) for route in routes_of(application))]
+    routed = {service: application.title_of(owner) for service, owner in routes}
+    found = {}
+    for service in services:
+        stated = setup.options.stated(service.ref).is_entrance
+        if stated is False:
+            continue
+        if service.ref in routed:
+            found[service.name] = f"{routed[service.ref]} leads to it"
+        elif service.spec["type"] in ("LoadBalancer", "NodePort") and not _serves_metrics(service):
+            found[service.name] = f"it has the type {service.spec['type']}"
+        elif stated:
+            found[service.name] = STATED
+    return found
+
+
+def _needs(setup: Setup, service: Service) -> _Needs:
+    """Returns the Services that this one calls, and how that is known. What the user has stated has no ground."""
+    application, stated = setup.application, setup.options.stated(service.ref).needs
+    ground: grounds.Ground | None
+    if setup.is_real:
+        called = {ref for caller in service.workloads for ref in setup.calls.get(caller, ())}
+        return _Needs(_in_front_of(setup, called - set(service.workloads)), "seen")
+    if stated is not None:
+        refs, ground = [ref for ref in application.services if set(stated).intersection(names_of(ref))], None
+    else:
+        callers = map(application.workloads.__getitem__, service.workloads)
+        refs, ground = [ref for caller in callers for ref in named_services(application, caller)], "assumed"
+    names: dict[str, None] = {}
+    unasked: dict[str, None] = {}
+    for other in map(application.services.__getitem__, refs):
+        # A headless Service is not asked if an ordinary one leads to the same pods.
+        asked = (other.name,) if other.ref in setup.questions else _in_front_of(setup, set(other.workloads))
+        names.update(dict.fromkeys(asked))
+        if not asked:
+            unasked[other.name] = None
+    names.pop(service.name, None)
+    return _Needs(tuple(names), ground, tuple(unasked))
+
+
+def _in_front_of(setup: Setup, workloads: set[Ref]) -> tuple[str, ...]:
+    """Returns one Service for each of these workloads that has any, and not that of its metrics if it has another."""
+    fronts = filter(None, map(setup.asked_services, sorted(workloads)))
+    return tuple(dict.fromkeys(min(own, key=_serves_metrics).name for own in fronts))
+
+
+def threats_to(
+    roles: Mapping[str, Role], findings: Sequence[Finding], world: str, limits: Mapping[str, float] | None = None
+) -> tuple[Threat, ...]:
+    """Returns what takes each entrance down, the worst first. `limits` has each Service's `within`."""
+    threats = []
+    for entrance in (name for name, role in roles.items() if role.entrance):
+        chains = chains_from(entrance, roles)
+        for finding in findings:
+            felt = _felt_at(entrance, finding, limits) if limits and world == "sim" else finding
+            own = list(_threats(entrance, chains, felt, roles, world))
+            threats += [min(own, key=lambda threat: (severity(threat.incident), len(threat.chain)))] if own else []
+    return tuple(sorted(threats, key=lambda threat: (severity(threat.incident), len(threat.chain))))
+
+
+def _felt_at(entrance: str, finding: Finding, limits: Mapping[str, float]) -> Finding:
+    """Judges the harm to Services with another limit by that of the entrance."""
+    incidents = []
+    for incident in finding.incidents:
+        harm, limit = incident.harm, limits[entrance]
+        if limits.get(incident.service, limit) != limit and harm.recovered:
+            harm = replace(harm, outcome="down" if harm.silence >= limit else "degraded")
+        incidents.append(replace(incident, harm=harm))
+    return replace(finding, incidents=tuple(incidents))
+
+
+def chains_from(entrance: str, roles: Mapping[str, Role]) -> dict[str, tuple[str, ...]]:
+    """Returns the shortest chain of calls to each Service that the entrance needs, and to itself."""
+    chains: dict[str, tuple[str, ...]] = {entrance: (entrance,)}
+    reached = [entrance]
+    for name in reached:
+        for needed in roles[name].needs:
+            if needed not in chains:
+                chains[needed] = (*chains[name], needed)
+                reached.append(needed)
+    return chains
+
+
+def _threats(
+    entrance: str, chains: Mapping[str, tuple[str, ...]], finding: Finding, roles: Mapping[str, Role], world: str
+) -> Iterator[Threat]:
+    for incident in finding.incidents:
+        if incident.behind or incident.harm.outcome != "down":
+            continue
+        if world == "sim" and incident.service in chains:
+            # No simulated program calls another, so it is inferred that the harm passes up the chain.
+            chain = chains[incident.service]
+            assumes = [grounds.NEEDS_ALL] if len(chain) > 1 else []
+            if any(roles[caller].ground == "assumed" for caller in chain[:-1]):
+                assumes.append(grounds.CALLS)
+            yield Threat(chain, finding.id, incident, tuple(assumes))
+        elif incident.service == entrance:
+            ways = [chains[name] for name in finding.services if name in chains]
+            unasked = (entrance, finding.workload) if finding.workload else (entrance,)
+            yield Threat(min(ways, key=len, default=unasked), finding.id, incident)

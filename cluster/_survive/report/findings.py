@@ -1,0 +1,102 @@
+"""Turns the causes that the runs and the manifests have shown into the findings of the answer."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import Any, get_args
+
+from cluster._base.printable import printable
+from cluster._kubernetes.api.meta import name_of
+from cluster._survive.application.model import Application
+from cluster._survive.causes.evidence import Lead, severity
+from cluster._survive.causes.first_run import FirstRun
+from cluster._survive.causes.identity import Identity
+from cluster._survive.causes.kinds import CAUSES, mistakes_in
+from cluster._survive.causes.kinds.kind import Account, Category, Kind, Mend
+from cluster._survive.patches.proofs import Prover
+from cluster._survive.report.result import Finding
+from cluster._survive.trials import grounds
+from cluster._survive.trials.executor import Bench
+from cluster._survive.trials.scenarios import to_yaml
+
+
+def findings_of(
+    first: FirstRun, leads: Iterable[Lead], prover: Prover, bench: Bench, others: Iterable[Finding]
+) -> tuple[Finding, ...]:
+    """Returns the findings and the `others` by category, the worst of each first, and keeps their patches."""
+    by_sentence: dict[str, Finding] = {}
+    for finding in (*_of_manifests(first), *(_of_lead(first, lead, prover, bench) for lead in leads), *others):
+        if same := by_sentence.get(finding.sentence):  # what no manifest can prevent is said once
+            finding = replace(same, incidents=tuple(sorted({*same.incidents, *finding.incidents}, key=severity)))
+        by_sentence[finding.sentence] = finding
+    return tuple(sorted(by_sentence.values(), key=_order))
+
+
+def _order(finding: Finding) -> tuple[Any, ...]:
+    """What is wrong without any fault comes first in its category."""
+    worst = severity(finding.incidents[0]) if finding.incidents else ()
+    return get_args(Category).index(finding.category), worst, finding.full_id
+
+
+def _finding(first: FirstRun, kind: Kind, identity: Identity, account: Account, advice: str) -> Finding:
+    application, world = first.reading.application, first.setup.options.world
+    ground = grounds.ground_of(world, account.assumes)
+    finding = Finding(
+        kind.key, kind.category == "flaw", account.sentence, advice, (), id=identity.short, full_id=identity.full
+    )
+    finding = replace(finding, category=kind.category, ground=ground, assumes=account.assumes, mend_ground=ground)
+    if account.ref is None:
+        return finding
+    place = _place(application, account)
+    return replace(finding, object=application.title_of(account.ref), field=account.path, place=place)
+
+
+def _place(application: Application, account: Account) -> str:
+    manifest = application.manifests.get(account.ref) if account.ref else None
+    return manifest.place_of(account.path) if manifest else "a patch"
+
+
+def _of_manifests(first: FirstRun) -> Iterator[Finding]:
+    for kind, mistake in mistakes_in(first.reading):
+        identity = Identity.of(first.reading.application, kind.key, mistake.account.ref, detail=mistake.detail)
+        finding = _finding(first, kind, identity, mistake.account, mistake.advice)
+        yield replace(finding, is_fatal=mistake.is_fatal, event=mistake.event)
+
+
+def _of_lead(first: FirstRun, lead: Lead, prover: Prover, bench: Bench) -> Finding:
+    setup, mend = first.setup, lead.mend
+    of_its_workload = grounds.assumed_of(setup, setup.application.workloads[lead.cause.workload])
+    account = replace(lead.account, assumes=(*lead.account.assumes, *of_its_workload))
+    kind = CAUSES[lead.cause.kind]
+    # What no manifest prevents is said once for all workloads, so it belongs to none of them.
+    identity = lead.identity if account.ref or lead.cause.other else Identity(kind.key, kind.key)
+    finding = _finding(first, kind, identity, account, mend.advice)
+    finding = replace(finding, incidents=tuple(sighting.incident for sighting in lead.sightings), event=lead.event)
+    if account.ref is not None:
+        services = tuple(service.name for service in setup.asked_services(lead.cause.workload))
+        finding = replace(finding, workload=setup.application.name_of(lead.cause.workload), services=services)
+    if not mend.patches:
+        # No run has tried advice that comes without a patch.
+        return replace(finding, mend_ground="assumed")
+    names_namespace = setup.application.manifests[lead.cause.workload].names_namespace
+    bench.keep(prover.patch_file(lead), _patch_text(mend, names_namespace=names_namespace))
+    finding = replace(
+        finding, patch=prover.patch_file(lead), proof=lead.proof, condition=mend.condition, cost=mend.cost
+    )
+    return replace(finding, mend_ground="assumed") if mend.condition else finding
+
+
+def _patch_text(mend: Mend, *, names_namespace: bool) -> str:
+    """Returns the patches, below comments with what must be known before they are applied."""
+    comments = [f"Cost: {mend.cost}"]
+    if mend.condition:
+        comments.insert(0, f"Apply this only if the following is true. {mend.condition}")
+    if len(mend.patches) > 1:
+        comments.append("`kubectl patch` reads only one document of a file, so give it each one separately.")
+    patches = mend.patches
+    if not names_namespace:  # the user chooses it when they install, and has to be able to do so for the patch too
+        patches = tuple({**patch, "metadata": {"name": name_of(patch)}} for patch in patches)
+    lines = [line for comment in comments for line in textwrap.wrap(printable(comment), 118)]
+    return "".join(f"# {line}\n" for line in lines) + to_yaml(*patches)

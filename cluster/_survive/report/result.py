@@ -1,0 +1,293 @@
+"""The answer to "does my application survive?", as values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Literal, NamedTuple
+
+from cluster._base.address_plan import LOOPBACK
+from cluster._survive.application.options import Accepted
+from cluster._survive.causes.identity import Identity
+from cluster._survive.causes.kinds.kind import Category
+from cluster._survive.trials.grounds import CALLS, ENTRANCES, Assumption, Ground
+from cluster._survive.trials.harm import Harm
+from cluster._survive.trials.strips import Strip
+
+
+@dataclass(frozen=True, slots=True)
+class Cell:
+    """The worst that one fault did to one Service. Without a `harm`, the fault did not concern the Service, or else
+    `problem` says why its run showed nothing. `ground` says how the harm is known, and `assumes` has the keys of the
+    assumptions that could change it."""
+
+    harm: Harm | None = None
+    problem: str = ""
+    ground: Ground | None = None
+    assumes: tuple[str, ...] = ()
+    strip: Strip | None = field(default=None, repr=False)
+    mended: Harm | None = None
+    """What the fault did with all patches, if it was run again."""
+    mended_strip: Strip | None = field(default=None, repr=False)
+
+    @property
+    def outcome(self) -> Literal["unharmed", "degraded", "down", "unknown", "not tried"]:
+        """A harm that was seen counts even if another run of the same fault has failed."""
+        if self.problem and not self.harm:
+            return "unknown"
+        return "not tried" if self.harm is None else self.harm.outcome
+
+
+@dataclass(frozen=True, slots=True)
+class Incident:
+    """One harm to one Service when `moment`. `scenario` is the name of the file that repeats it. With `behind`,
+    it showed only when these patches had mended other causes. `assumes` is as in `Cell`."""
+
+    service: str
+    fault: str
+    moment: str
+    harm: Harm
+    scenario: str
+    behind: tuple[str, ...] = ()
+    assumes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Proof:
+    """The fault was run again with the patch, and with the patches `beside` it. `helped` is None, and `problem` says
+    why, if that run showed nothing. `gain` says what has ceased, where the harm's figures do not show that. `rest`
+    names the causes of the harm that is left."""
+
+    helped: bool | None
+    before: Incident
+    after: Harm | None = None
+    scenario: str = ""
+    beside: tuple[str, ...] = ()
+    problem: str = ""
+    gain: str = ""
+    rest: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """One cause with its incidents, of which the first is the one that `proof` repeats. A cause that needs no fault
+    has none. `is_flaw` says that its `category` is "flaw", and `is_fatal` that something may never work at all.
+
+    The cause lies in `field` of `object`, at `place` in the user's files. `event` is what Kubernetes has said about
+    it. `ground` says how it is known, and `assumes` has the keys of its assumptions. `patch` is the name of a file,
+    which is safe only under the `condition`. `mend_ground` says how it is known that the mend helps.
+
+    `id` and `full_id` are those of its `Identity`. `services` are the Services in front of its workload, and `value`
+    is the value of a chart that reaches its field."""
+
+    cause: str
+    is_flaw: bool
+    sentence: str
+    advice: str
+    incidents: tuple[Incident, ...]
+    workload: str = ""
+    object: str = ""
+    field: str = ""
+    place: str = ""
+    patch: str = ""
+    proof: Proof | None = None
+    category: Category = "flaw"
+    ground: Ground = "simulated"
+    assumes: tuple[str, ...] = ()
+    mend_ground: Ground = "assumed"
+    condition: str = ""
+    cost: str = ""
+    event: str = ""
+    is_fatal: bool = False
+    id: str = ""
+    full_id: str = ""
+    services: tuple[str, ...] = ()
+    value: str = ""
+
+    @property
+    def spellings(self) -> set[str]:
+        return Identity(self.id, self.full_id).spellings
+
+
+@dataclass(frozen=True, slots=True)
+class Role:
+    """What a Service is to the application. `entrance` says why it is one, or is empty, and `is_guess` that nothing
+    but the lack of callers says so. It `is_minor` if it only serves metrics.
+
+    `needs` are the Services that it calls. `ground` says how these are known, and is None if the user has said so.
+    `unasked` are further Services that it calls, of which nothing is known."""
+
+    full_name: str
+    entrance: str = ""
+    is_guess: bool = False
+    is_minor: bool = False
+    needs: tuple[str, ...] = ()
+    ground: Ground | None = None
+    unasked: tuple[str, ...] = ()
+
+    @property
+    def rank(self) -> int:
+        return 0 if self.entrance else 1 + self.is_minor
+
+
+@dataclass(frozen=True, slots=True)
+class Threat:
+    """The `finding` with this ID takes an entrance down. `chain` leads from that entrance to the Service that has the
+    cause, and `assumes` names what that chain rests on."""
+
+    chain: tuple[str, ...]
+    finding: str
+    incident: Incident
+    assumes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Standing:
+    """What a gate makes of one finding. It is "uncovered" if it shows in the place of one that was mended, and does no
+    more harm. `incident` is its worst harm, or the one that has grown beyond `before` or beyond what was `accepted`.
+    With a `threat`, it is worse because its harm now reaches an entrance."""
+
+    word: Literal["new", "worse", "known", "accepted", "uncovered"]
+    fails: bool = False
+    incident: Incident | None = None
+    before: Harm | None = None
+    accepted: Accepted | None = None
+    threat: Threat | None = None
+
+
+class Change(NamedTuple):
+    service: str
+    fault: str
+    before: Harm
+    now: Harm
+
+
+class Stale(NamedTuple):
+    """An accepted risk that no finding matches, with a `hint` at those that it may mean."""
+
+    accepted: Accepted
+    hint: str
+
+
+@dataclass(frozen=True, slots=True)
+class Gate:
+    """The comparison with the answer in the file `baseline`, if there is one, and with the accepted risks.
+
+    `standings` has an entry for each finding, in their order. `mended` has the sentences of the earlier findings that
+    are gone, `better` the cells that have improved, and `unasked` the Services that only the baseline has."""
+
+    baseline: str
+    fail_on: str
+    standings: tuple[Standing, ...]
+    mended: tuple[str, ...] = ()
+    better: tuple[Change, ...] = ()
+    unasked: tuple[str, ...] = ()
+    stale: tuple[Stale, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Diff:
+    """The `file` has the patches of the findings `included`, for the files below `root`. It is empty if there are none.
+
+    `left_out` says why each other patch is missing. With `has_runs_of_its_own`, what the diff renders to differs from
+    the application of the earlier proofs, and was proved again."""
+
+    file: str
+    root: str
+    included: tuple[str, ...]
+    left_out: Mapping[str, str]
+    has_runs_of_its_own: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Survival:
+    """It is true only if its `status` is 0. `table` has a cell for each fault and Service, `services` says how each was
+    asked, and `untried` why a fault has no row. `assumed` is empty on real containers. The files that the findings
+    name are in `folder`, and `on` is the running cluster that their scenarios are for.
+
+    `assumptions` has those that cells and findings name. `workloads` and `files` have every one that was given, each
+    with why it was left out, or with "" if it was tried. The Services `left_down` can go down even with all
+    patches.
+
+    `roles` says what each Service is to the application, and `threats` what takes its entrances down. With a `gate`,
+    that decides the `status`. `limits` has the seconds for each Service that has another `within`.
+
+    Secret values are masked in all its texts. The `files_with_secrets` in its folder need one, and hold it."""
+
+    world: str
+    within: float
+    strict: bool
+    services: Mapping[str, str]
+    table: Mapping[str, Mapping[str, Cell]] = field(repr=False)
+    findings: tuple[Finding, ...] = field(repr=False)
+    untried: Mapping[str, str] = field(repr=False)
+    notes: tuple[str, ...] = field(repr=False)
+    assumed: str = field(default="", repr=False)
+    runs: int = 0
+    folder: Path = Path()
+    on: str = ""
+    pod_network: str = LOOPBACK
+    assumptions: Mapping[str, Assumption] = field(default_factory=dict, repr=False)
+    workloads: Mapping[str, str] = field(default_factory=dict, repr=False)
+    left_down: tuple[str, ...] = field(default=(), repr=False)
+    files: Mapping[str, str] = field(default_factory=dict, repr=False)
+    roles: Mapping[str, Role] = field(default_factory=dict, repr=False)
+    threats: tuple[Threat, ...] = field(default=(), repr=False)
+    gate: Gate | None = field(default=None, repr=False)
+    diff: Diff | None = field(default=None, repr=False)
+    limits: Mapping[str, float] = field(default_factory=dict, repr=False)
+    files_with_secrets: tuple[str, ...] = field(default=(), repr=False)
+
+    @property
+    def assumes(self) -> set[str]:
+        """The keys of all assumptions on which some part of the answer rests."""
+        parts: list[Cell | Finding | Incident | Threat] = [*self._cells, *self.threats]
+        for finding in self.findings:
+            parts += [finding, *finding.incidents]
+        keys = {key for part in parts for key in part.assumes}
+        if len(self.roles) > 1 and any(role.is_guess for role in self.roles.values()):
+            keys.add(ENTRANCES)
+        if len(self.roles) > 1 and any(role.ground == "assumed" for role in self.roles.values()):
+            keys.add(CALLS)
+        return keys
+
+    @property
+    def _cells(self) -> list[Cell]:
+        return [cell for row in self.table.values() for cell in row.values()]
+
+    @property
+    def standings(self) -> list[tuple[Finding, Standing]]:
+        """Each finding with what the gate makes of it. There are none without a gate."""
+        return list(zip(self.findings, self.gate.standings, strict=True)) if self.gate else []
+
+    @property
+    def flaws(self) -> list[Finding]:
+        return [finding for finding in self.findings if finding.is_flaw]
+
+    @property
+    def outcome(self) -> Literal["unharmed", "degraded", "down", "unknown"]:
+        if any(cell.outcome == "down" for cell in self._cells):
+            return "down"
+        is_harmed = any(cell.harm for cell in self._cells)
+        is_open = self._has_gaps or any(finding.is_fatal for finding in self.findings)
+        if is_open and not (is_harmed and self.strict):
+            return "unknown"
+        return "degraded" if is_harmed or self.findings else "unharmed"
+
+    @property
+    def _has_gaps(self) -> bool:
+        return any(cell.problem for cell in self._cells) or all(cell.harm is None for cell in self._cells)
+
+    @property
+    def status(self) -> int:
+        """The exit status of the command."""
+        if self.gate is None:
+            return {"unharmed": 0, "degraded": int(self.strict), "down": 1, "unknown": 2}[self.outcome]
+        if any(standing.fails for standing in self.gate.standings):
+            return 1
+        is_fatal = any(finding.is_fatal and standing.word == "new" for finding, standing in self.standings)
+        return 2 if self._has_gaps or is_fatal else 0
+
+    def __bool__(self) -> bool:
+        return self.status == 0

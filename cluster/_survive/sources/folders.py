@@ -1,0 +1,140 @@
+"""Lists the YAML and JSON files in a folder and below it, and the folders that are not entered."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import deque
+from dataclasses import dataclass, field
+from itertools import islice
+from pathlib import Path
+
+from cluster._entrances.admin.objects.manifests import SUFFIXES
+from cluster._survive.command.answer_folder import own_files
+
+_API_VERSION = re.compile(rb"""^[\s{-]*["']?apiVersion["']?\s*:""", re.MULTILINE)
+_PACKAGED = re.compile(r"-v?\d+\.\d+\.\d+.*\.tgz$")
+_MOST_SEARCHED = 2000
+"""The folders that are searched for a manifest below one that is not entered. More would spare a needless note about a
+large node_modules, and would take longer."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """What a folder holds. A file that links give several names is listed under one of them."""
+
+    files: list[Path] = field(default_factory=list)
+    charts: list[Path] = field(default_factory=list)
+    """Charts are not entered, because their templates and subcharts are helm's to read."""
+    packaged: list[Path] = field(default_factory=list)
+    """Archives that are named as `helm package` names them."""
+    not_entered: list[Path] = field(default_factory=list)
+    """Hidden files and folders, installed packages, and links to a folder above the one that is listed."""
+    answers: list[Path] = field(default_factory=list)
+    """The files that `survive` has written, or their folder if it has nothing else to read."""
+    states: list[Path] = field(default_factory=list)
+    """The folders called `.capstan`."""
+    unreadable: list[Path] = field(default_factory=list)
+    repeated: list[Path] = field(default_factory=list)
+    """Links to what is listed under another name."""
+
+
+def contents_of(top: Path) -> Contents:
+    contents = Contents()
+    seen: set[str] = set()
+    # Links wait until all else is listed, so that a file goes by its own name if it has one below `top`.
+    waiting = deque([top])
+    while waiting:
+        path = waiting.popleft()
+        real = os.path.realpath(path)
+        if real in seen:
+            contents.repeated.append(path)
+            continue
+        seen.add(real)
+        inner = _users_entries(path, top, contents) if path == top else _visit(path, top, contents)
+        waiting.extendleft(entry for entry in reversed(inner) if not os.path.islink(entry))
+        waiting.extend(entry for entry in inner if os.path.islink(entry))
+    return contents
+
+
+def may_hold_manifests(path: Path) -> bool:
+    """Returns whether a user could miss something in a file or folder that is not entered."""
+    if not os.path.isdir(path):
+        return _has_api_version(path)
+    if os.path.islink(path):
+        return True
+    folders = os.walk(path)
+    for above, _, names in islice(folders, _MOST_SEARCHED):
+        if any(_has_api_version(Path(above, name)) for name in names if _is_document(name)):
+            return True
+    return next(folders, None) is not None
+
+
+def _visit(path: Path, top: Path, contents: Contents) -> list[Path]:
+    """Adds the path to the contents, or returns its entries if it is a folder to enter."""
+    if path.name == ".capstan":
+        contents.states.append(path)
+    elif path.name.startswith("."):
+        contents.not_entered.append(path)
+    elif os.path.isfile(path):
+        (contents.files if _is_document(path.name) else contents.packaged).append(path)
+    elif not os.path.isdir(path):
+        contents.unreadable.append(path)  # a link that leads nowhere, or a pipe, which would never end
+    elif _has_packages(path) or top.resolve().is_relative_to(path.resolve()):
+        contents.not_entered.append(path)
+    elif os.path.isfile(path / "Chart.yaml"):
+        contents.charts.append(path)
+    else:
+        return _users_entries(path, top, contents)
+    return []
+
+
+def _users_entries(folder: Path, top: Path, contents: Contents) -> list[Path]:
+    """Returns the entries that belong to no answer, and adds the others to the contents."""
+    entries = _entries(folder, contents)
+    own = own_files(folder, entries)
+    if not own:
+        return entries
+    if own != entries:
+        contents.answers.extend(own)
+        return [entry for entry in entries if entry not in own]
+    if folder == top:
+        return entries  # the user has named the answer itself
+    contents.answers.append(folder)
+    return []
+
+
+def _entries(folder: Path, contents: Contents) -> list[Path]:
+    """Returns the files that may be manifests, and then the folders."""
+    try:
+        entries = sorted(folder.iterdir())
+    except OSError:
+        contents.unreadable.append(folder)
+        return []
+    files, folders = [], []
+    for entry in entries:
+        if os.path.isdir(entry):
+            folders.append(entry)
+        elif _is_document(entry.name) or _PACKAGED.search(entry.name) or not os.path.exists(entry):
+            files.append(entry)
+    return files + folders
+
+
+def _is_document(name: str) -> bool:
+    return name.lower().endswith(SUFFIXES) or name == "Kustomization"
+
+
+def _has_packages(folder: Path) -> bool:
+    if folder.name in ("node_modules", "site-packages"):
+        return True
+    return os.path.exists(folder / "pyvenv.cfg") or os.path.exists(folder / "conda-meta")
+
+
+def _has_api_version(file: Path) -> bool:
+    if not os.path.isfile(file):
+        return False
+    try:
+        with file.open("rb") as stream:
+            return _API_VERSION.search(stream.read(1 << 16)) is not None
+    except OSError:
+        return True

@@ -1,0 +1,153 @@
+"""Finds what a kustomize folder includes without rendering it, and renders it."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from functools import partial
+from pathlib import Path
+
+from cluster._base.documents import reader
+from cluster._base.errors import UsageError
+from cluster._base.program import program
+from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
+from cluster._survive.sources import rendering
+from cluster._survive.sources.left_out import Reason, Unusable
+from cluster._survive.sources.manifest_files import Reading, invalid, manifest_of, read_rendered
+from cluster._survive.sources.origins import Origins
+
+FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+_PLUGINS = ("generators", "transformers", "validators")
+_LISTS_OF_PATHS = ("resources", "bases", "components", "crds", "configurations", "patchesstrategicmerge", *_PLUGINS)
+_REMOTE = re.compile(r"(git::|gh:)|[a-z+]+://|[\w.-]+@[\w.-]+[:/]|github\.com[:/]", re.IGNORECASE)
+_URL_AS_PATH = re.compile(r"""(^\s*-|\b\w*[pP]aths?"?:)[\s\["']*([\w.-]+=)?https?://""", re.MULTILINE)
+_WAY_ON = "render it yourself, as in `kustomize build {} | {} survive -`"
+
+
+@dataclass(frozen=True, slots=True)
+class Kustomization:
+    """A kustomize folder with all that it includes, directly or through others. Those paths are real ones."""
+
+    path: Path
+    is_component: bool
+    folders: set[Path] = field(default_factory=set)
+    files: set[Path] = field(default_factory=set)
+    links: dict[Path, Path] = field(default_factory=dict)
+    """The real path of each entry that leads through a link."""
+    obstacles: list[Unusable] = field(default_factory=list)
+    """What keeps it from being rendered from the files on this machine."""
+
+    def read(self, namespace: str, *, is_named: bool = False) -> Reading:
+        """Raises UsageError if it does not render. kubectl fetches remote bases only for a folder that is named."""
+        for obstacle in self.obstacles:
+            if obstacle.reason is Reason.INFLATES_CHART or not is_named:
+                raise obstacle
+        text = rendering.render(self.path, "kubectl", "kustomize", os.path.abspath(self.path))
+        documents = read_rendered(text, f"{self.path} as rendered")
+        origins, found = Origins(self.path, self.files, file_in(self.path)), []
+        for manifest in (manifest_of(document, namespace) for document in documents):
+            found.append(replace(manifest, place_of=partial(origins.place_of, manifest.object), source=str(self.path)))
+        return Reading(found, list(invalid(found)))
+
+
+class Kustomizations:
+    """Looks at kustomize folders, and parses each file once although many overlays include it."""
+
+    def __init__(self) -> None:
+        self._fields: dict[Path, Object | UsageError] = {}
+
+    def at(self, folder: Path) -> Kustomization:
+        real = Path(os.path.realpath(folder))
+        found = Kustomization(folder, dict_or_empty(self._fields_of(real)).get("kind") == "Component")
+        self._follow(real, found, is_plugin=False)
+        found.folders.discard(real)
+        return found
+
+    def _follow(self, folder: Path, found: Kustomization, *, is_plugin: bool) -> None:
+        if folder in found.folders:
+            return
+        found.folders.add(folder)
+        fields = self._fields_of(folder)
+        if isinstance(fields, UsageError):
+            # kubectl may understand more than we do, and then nothing would keep it from the network.
+            found.obstacles.append(Unusable(Reason.NOT_RENDERED, str(fields), place=str(found.path)))
+            return
+        if fields.get("helmcharts") or fields.get("helmchartinflationgenerator"):
+            found.obstacles.append(_obstacle(Reason.INFLATES_CHART, found.path, "--enable-helm "))
+        for name, entry in _references(fields):
+            self._include(folder, entry, found, is_plugin=is_plugin or name in _PLUGINS)
+
+    def _include(self, folder: Path, entry: str, found: Kustomization, *, is_plugin: bool) -> None:
+        if "\n" in entry:  # a patch, or the configuration of a plugin, stands here in place of its path
+            if is_plugin and _URL_AS_PATH.search(entry):
+                found.obstacles.append(_obstacle(Reason.REMOTE, found.path))
+            return
+        path = Path(os.path.realpath(folder / entry.replace("\0", "")))
+        if (named := Path(os.path.normpath(folder / entry))) != path and os.path.exists(named):
+            found.links[named] = path
+        if _REMOTE.match(entry):
+            found.obstacles.append(_obstacle(Reason.REMOTE, found.path))
+        elif os.path.isdir(path):
+            self._follow(path, found, is_plugin=is_plugin)
+        elif os.path.isfile(path):
+            found.files.add(path)
+            if is_plugin and _names_url(path):
+                found.obstacles.append(_obstacle(Reason.REMOTE, found.path))
+        elif not entry.startswith("{"):
+            # Some releases of kustomize take a path that does not exist for the address of a repository.
+            text = f"it includes {entry}, which does not exist"
+            found.obstacles.append(Unusable(Reason.NOT_RENDERED, text, place=str(found.path), remedy="add that file"))
+
+    def _fields_of(self, folder: Path) -> Object | UsageError:
+        if folder not in self._fields:
+            file = file_in(folder) or folder / FILE_NAMES[0]
+            try:
+                self._fields[folder] = _in_small_letters(reader.load(reader.read_text(file), str(file)))
+            except UsageError as error:
+                self._fields[folder] = error
+        return self._fields[folder]
+
+
+def file_in(folder: Path) -> Path | None:
+    """Returns the file that makes this a kustomize folder, if there is one."""
+    return next((folder / name for name in FILE_NAMES if os.path.isfile(folder / name)), None)
+
+
+def _obstacle(reason: Reason, folder: Path, option: str = "") -> Unusable:
+    return Unusable(reason, reason.words, place=str(folder), remedy=_WAY_ON.format(f"{option}{folder}", program()))
+
+
+def _in_small_letters(value: object) -> Object:
+    """kustomize takes the name of a field in any case."""
+    return {name.lower(): part for name, part in dict_or_empty(value).items()}
+
+
+def _references(fields: Object) -> Iterator[tuple[str, str]]:
+    """Yields each path or address that kustomize would load, after the field that has it."""
+    for name, value in fields.items():
+        for entry in value if isinstance(value, list) else [value]:
+            if isinstance(entry, dict):
+                yield from ((name, path) for path in _paths_in(name, _in_small_letters(entry)))
+            elif isinstance(entry, str) and name in _LISTS_OF_PATHS:
+                yield name, entry
+            elif isinstance(entry, str) and name == "patches":  # as releases before kustomize 5 allowed
+                yield name, entry
+
+
+def _paths_in(name: str, entry: Object) -> list[str]:
+    paths = []
+    if name in ("patches", "patchesjson6902", "replacements", "openapi"):
+        paths = [entry.get("path")]
+    elif name in ("configmapgenerator", "secretgenerator"):
+        paths = [entry.get("env"), *list_or_empty(entry.get("envs"))]
+        paths += [str(source).split("=", 1)[-1] for source in list_or_empty(entry.get("files"))]
+    return [path for path in paths if path and isinstance(path, str)]
+
+
+def _names_url(file: Path) -> bool:
+    try:
+        return _URL_AS_PATH.search(reader.read_text(file)) is not None
+    except UsageError:
+        return True

@@ -1,0 +1,119 @@
+"""Accounts for each file and folder of the input: it was read, or it was left out for a reason."""
+
+from __future__ import annotations
+
+from enum import Enum
+from pathlib import Path
+from typing import NamedTuple
+
+from cluster._base.errors import UsageError
+from cluster._survive.phrases import listed
+
+
+class InputFile(NamedTuple):
+    """A file, a chart or a folder of the input. `left_out` is empty if it was read, and else gives the reason."""
+
+    path: str
+    left_out: str = ""
+
+
+_NO_MANIFESTS = "Left out, because they are no manifests: {}."
+_NOT_CHOSEN = "Left out as other variants of what was taken: {}. Name one to try it."
+_NOT_LOCAL = "Left out, because they need the network: {}. Render one yourself, and pipe the result to `survive -`."
+
+
+class Reason(Enum):
+    """Why something was left out: the words for one path, and the note that names all such paths, if any is due."""
+
+    NO_MANIFEST = "it is no manifest", _NO_MANIFESTS
+    OTHER_TOOL = "it configures another tool", _NO_MANIFESTS
+    COMPOSE = (
+        "it is a Compose file",
+        "Left out as Compose files: {}. To try one, convert it with `kompose convert`, and name the result.",
+    )
+    SCENARIO = "it is a scenario", _NO_MANIFESTS
+    SETTINGS = "it holds settings of `survive`", ""
+    PATCH = "it is a patch", _NO_MANIFESTS
+    TEMPLATE = (
+        "it is a template with placeholders",
+        "Left out as templates: {}. Fill in their placeholders, and name the result.",
+    )
+    BROKEN = "it is broken at {}", "Left out, because they are broken: {}. Name one to see why."
+    NOT_RENDERED = "it does not render", "Left out, because they do not render: {}. Name one to see why."
+    NO_PROGRAM = (
+        "the program that renders it is not installed",
+        "Left out, because helm or kubectl is not on the PATH to render them: {}.",
+    )
+    NO_DEPENDENCIES = (
+        "the charts that it depends on are missing",
+        "Left out, because the charts that they depend on are missing: {}. Run `helm dependency build` in each.",
+    )
+    REMOTE = "it includes a remote resource", _NOT_LOCAL
+    INFLATES_CHART = "it includes a Helm chart", _NOT_LOCAL
+    VARIANT = "it is a variant of {}, which was taken", _NOT_CHOSEN
+    EXAMPLE = "it is an example, a test or an extra", "Left out as examples, tests or extras: {}. Name one to try it."
+    PART = "it is a part of {}, which was left out", ""
+    UNUSED = (
+        "it is a kustomize component or a library chart, and nothing that was taken uses it",
+        "Left out, because nothing that was taken includes them: {}.",
+    )
+    UNLISTED = (
+        "it lies in a kustomize folder, and no kustomization lists it",
+        "Left out, because nothing that was taken includes them: {}.",
+    )
+    PACKAGED = "it is a packaged chart", "A packaged chart is read only if you name it: {}."
+    NOT_ENTERED = (
+        "it is hidden, holds installed packages, or links to a folder above",
+        "Not entered, although manifests may be there: {}. Name one to read it.",
+    )
+    NOTHING_TO_ENTER = "it is hidden or holds installed packages, and has no manifest", ""
+    ANSWER = "Capstan has written it", "Left out as parts of an earlier answer: {}. Name a file to read it."
+    OWN = "Capstan has written it", ""
+    UNREADABLE = "it cannot be read", "Left out, because they cannot be read: {}."
+    REPEATED = "it is a link to something that is listed under another name", ""
+
+    def __init__(self, words: str, note: str) -> None:
+        self.words = words
+        self.note = note
+
+
+class Unusable(UsageError):
+    """A file or folder gives no objects. That is an error if the user named it, and else a reason to leave it out."""
+
+    def __init__(self, reason: Reason, message: str, *, place: str, remedy: str = "") -> None:
+        super().__init__(message, place=place, remedy=remedy)
+        self.reason = reason
+
+
+class Account:
+    """Collects what happened to each path, and the errors that refuse the input."""
+
+    def __init__(self) -> None:
+        self.refusals: list[UsageError] = []
+        self.remarks: list[str] = []
+        """Notes that are not about a path that was left out."""
+        self._files: dict[Path, InputFile] = {}
+        self._notes: dict[Path, str] = {}
+
+    def was_read(self, path: Path) -> None:
+        self._files[path] = InputFile(str(path))
+        self._notes.pop(path, None)
+
+    def leave_out(self, path: Path, reason: Reason, about: object = "") -> None:
+        """Records the reason, unless the path is accounted for. `about` fills the gap in the reason's words."""
+        if path not in self._files:
+            self._files[path] = InputFile(str(path), reason.words.format(about))
+            self._notes[path] = reason.note
+
+    def files(self) -> list[InputFile]:
+        return [self._files[path] for path in sorted(self._files)]
+
+    def notes(self) -> list[str]:
+        # Few paths are named in a note, and those near the top of a repository matter most.
+        paths = sorted(self._notes, key=lambda path: (len(path.parts), path))
+        notes = list(self.remarks)
+        sentences = dict.fromkeys(reason.note for reason in Reason if reason.note)
+        for note in sentences:
+            if names := [str(path) for path in paths if self._notes[path] == note]:
+                notes.append(note.format(listed(names)))
+        return notes

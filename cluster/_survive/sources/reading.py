@@ -1,0 +1,227 @@
+"""Reads an application from the paths that the user names: manifests, kustomize folders, Helm charts, repositories."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from cluster._base.documents.reader import read_text
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.objects import manifests
+from cluster._entrances.admin.objects.kinds import DEFINITION
+from cluster._kubernetes.api import formats
+from cluster._kubernetes.api.meta import Object, dict_or_empty
+from cluster._survive.application.model import Manifest
+from cluster._survive.command.output_filter import OutputFilter
+from cluster._survive.phrases import listed
+from cluster._survive.refusals import refuse_all
+from cluster._survive.sources import charts, exported, kustomizations
+from cluster._survive.sources.charts import Helm
+from cluster._survive.sources.choice import choose
+from cluster._survive.sources.installations import Form, is_for_production
+from cluster._survive.sources.left_out import Account
+from cluster._survive.sources.left_out import InputFile as InputFile
+from cluster._survive.sources.manifest_files import Reading, read_named
+from cluster._survive.sources.variants import Identity, identity_of
+
+_URL = re.compile(r"[a-z][a-z0-9+.-]*://|git@|github\.com/", re.IGNORECASE)
+_DEFAULTS = "A chart was rendered with its default values; --values and --set give yours."
+_UNNAMED = f"Patches name the objects of the Helm release `{charts.DEFAULT_RELEASE}`; --release names yours."
+
+
+@dataclass(frozen=True, slots=True)
+class Sources:
+    """The input of `survive`. Objects without a namespace get `namespace`. `values` and `settings` are passed to helm
+    as --values and --set, and `release` as the name of the release. `read` fills the other fields."""
+
+    paths: Sequence[str]
+    namespace: str = "default"
+    values: Sequence[str] = ()
+    settings: Sequence[str] = ()
+    release: str = ""
+    notes: list[str] = field(default_factory=list)
+    """Sentences about what was chosen and what was left out."""
+    files: list[InputFile] = field(default_factory=list)
+    """Each YAML or JSON file outside of charts, each chart and kustomize folder, and each folder not entered."""
+    deleted_hooks: list[Manifest] = field(default_factory=list)
+    """The objects that helm makes for an installation and deletes again, unless the application has their like."""
+    manifests: list[Manifest] = field(default_factory=list)
+    """All objects as their sources have them, with every copy."""
+    charts: dict[str, Helm] = field(default_factory=dict)
+    """How each source that is a chart was rendered."""
+    output: OutputFilter = field(default_factory=OutputFilter)
+    """The filter that learns the secret values in what is read."""
+
+    def read(self) -> list[Manifest]:
+        """Returns the application's objects, of any kind. Raises one UsageError that lists all that is refused."""
+        self._check_options()
+        reader = _Reader(self)
+        for path in self.paths:
+            reader.add(path)
+        reader.check_use_of_helm()
+        account = reader.account
+        self.manifests[:] = [manifest for reading in reader.readings for manifest in reading.manifests]
+        self.files[:] = account.files()
+        self._learn_secrets(is_refused=bool(account.refusals))
+        for file, warnings in reader.warnings.items():
+            manifests.warn(list(map(self.output.error, warnings)), str(file))
+        refuse_all(account.refusals)
+        found, remarks = as_installed(self.manifests)
+        self.notes.extend([*account.notes(), *remarks])
+        if not found:
+            remedy = " ".join(self.notes).rstrip(".") or "name manifests, a kustomize folder or a Helm chart"
+            raise UsageError("there is no manifest", place=", ".join(self.paths), remedy=remedy)
+        present = {identity_of(manifest.object) for manifest in found}
+        hooks = _without_copies(hook for reading in reader.readings for hook in reading.deleted_hooks)
+        self.deleted_hooks[:] = [hook for hook in hooks if identity_of(hook.object) not in present]
+        return found
+
+    def _learn_secrets(self, *, is_refused: bool) -> None:
+        paths = [file.path for file in self.files]
+        values = [name for name in ",".join(self.values).split(",") if name]
+        self.output.secrets.add_names(filter(os.path.exists, [*self.paths, *paths, *values]))
+        objects = [manifest.object for manifest in self.manifests]
+        # The descriptions in a definition speak of tokens, and hold none.
+        self.output.secrets.add([obj for obj in objects if obj["kind"] != DEFINITION])
+        self.output.learn_files(values)
+        for chart in self.charts:
+            self.output.learn_chart(Path(chart))
+        if is_refused:  # an error may quote a file that gave no objects
+            self.output.learn_files([*self.paths, *paths])
+
+    def _check_options(self) -> None:
+        if wrong := formats.dns_label(self.namespace):  # else every file would seem broken
+            raise UsageError(f"{self.namespace!r} cannot be a namespace", place="--namespace", remedy=wrong)
+        if self.release:
+            charts.check_release(self.release)
+        # helm splits the argument at commas, and would download each part that is a URL.
+        for file in ",".join(self.values).split(","):
+            if _URL.match(file.strip('" ')):
+                raise UsageError(f"{file} is not fetched", place="--values", remedy="download it, and name the file")
+
+
+def as_installed(manifests: list[Manifest]) -> tuple[list[Manifest], list[str]]:
+    """Returns each object once, as its user would have written it, and sentences about those that were left out."""
+    found, remarks = exported.as_written(_scoped(manifests))
+    return _without_copies(found), remarks
+
+
+class _Reader:
+    """Reads one path after the other, and collects what is refused."""
+
+    def __init__(self, sources: Sources) -> None:
+        self.account = Account()
+        self.readings: list[Reading] = []
+        self.warnings: dict[Path, list[UsageError]] = {}
+        self._sources = sources
+        release = sources.release or charts.DEFAULT_RELEASE
+        self._helm = Helm(release, sources.namespace, sources.values, sources.settings)
+        self._has_named_chart = any(charts.is_chart(_meant_by(given)) for given in sources.paths)
+        self._found_charts: list[Path] = []
+        self._failures_of_charts: list[UsageError] = []
+
+    def add(self, given: str) -> None:
+        try:
+            self._add(given)
+        except UsageError as error:
+            self.account.refusals.append(error)
+
+    def check_use_of_helm(self) -> None:
+        """Refuses options for a chart if it is not clear which chart they are for."""
+        sources, refusals = self._sources, self.account.refusals
+        given = {"--values": sources.values, "--set": sources.settings, "--release": sources.release}
+        option = next((name for name, value in given.items() if value), "")
+        if not option or self._has_named_chart or refusals:
+            return
+        if not self._found_charts:
+            refusals += self._failures_of_charts
+            text = "is for a Helm chart, and none was read"
+            refusals.append(UsageError(text, place=option, remedy="name the chart, or leave the option out"))
+        elif len(self._found_charts) > 1 and option != "--release":
+            text = f"is for one Helm chart, and there are {listed(list(map(str, self._found_charts)))}"
+            refusals.append(UsageError(text, place=option, remedy="name the chart"))
+
+    def _add(self, given: str) -> None:
+        namespace = self._sources.namespace
+        path = _meant_by(given)
+        if given == "-":
+            self._take(path, read_named(manifests.standard_input(), "standard input", namespace))
+        elif not os.path.exists(given):
+            raise _missing(given)
+        elif charts.is_chart(path):
+            self._take(path, self._helm.read(path))
+            self._sources.charts[str(path)] = self._helm
+            self._offer_options(path)
+        elif kustomizations.file_in(path):
+            self._take(path, kustomizations.Kustomizations().at(path).read(namespace, is_named=True))
+        elif path.is_dir():
+            self._add_folder(path)
+        else:
+            self._take(path, read_named(read_text(path), given, namespace))
+
+    def _add_folder(self, folder: Path) -> None:
+        helm = replace(self._helm, values=(), settings=()) if self._has_named_chart else self._helm
+        chosen = choose(folder, helm, self.account)
+        self._failures_of_charts += chosen.failures
+        for piece in chosen.pieces:
+            self._take(piece.path, piece.reading)
+            if piece.installation.form is Form.CHART:
+                self._found_charts.append(piece.path)
+                self._sources.charts[str(piece.path)] = helm
+                self._offer_options(piece.path)
+
+    def _take(self, path: Path, reading: Reading) -> None:
+        self.warnings[path] = reading.warnings
+        self.account.was_read(path)
+        self.account.refusals += reading.errors
+        self.readings.append(reading)
+
+    def _offer_options(self, chart: Path) -> None:
+        if not self._sources.release and _UNNAMED not in self.account.remarks:
+            self.account.remarks.append(_UNNAMED)
+        files = sorted(filter(is_for_production, chart.glob("*values*.y*ml")))
+        if files and not self._sources.values:
+            self.account.remarks.append(f"A chart was rendered without {files[0]}; --values adds that file.")
+        elif not self._sources.values and not self._sources.settings and _DEFAULTS not in self.account.remarks:
+            self.account.remarks.append(_DEFAULTS)
+
+
+def _meant_by(given: str) -> Path:
+    path = Path(given)
+    return path.parent if path.name in (*kustomizations.FILE_NAMES, "Chart.yaml") else path
+
+
+def _missing(given: str) -> UsageError:
+    if _URL.match(given):
+        remedy = "download it with curl, `git clone` or `helm pull`, and name the file or folder"
+        return UsageError("a URL is not fetched", place=given, remedy=remedy)
+    return UsageError("there is no such file or folder", place=given, remedy="name the application's manifests")
+
+
+def _scoped(found: list[Manifest]) -> list[Manifest]:
+    """Takes the namespace from the custom resources that have none by their definition."""
+    without_namespace = set()
+    for manifest in found:
+        spec = dict_or_empty(manifest.object.get("spec"))
+        if manifest.object["kind"] == DEFINITION and spec.get("scope") == "Cluster":
+            without_namespace.add((str(spec.get("group")), str(dict_or_empty(spec.get("names")).get("kind"))))
+    for manifest in found:
+        identity = identity_of(manifest.object)
+        if (identity.group, identity.kind) in without_namespace:
+            manifest.object["metadata"].pop("namespace", None)
+    return found
+
+
+def _without_copies(found: Iterable[Manifest]) -> list[Manifest]:
+    """Drops identical copies. Objects that share a name and differ both stay, for the application to refuse them."""
+    seen: dict[Identity, list[Object]] = {}
+    kept = []
+    for manifest in found:
+        earlier = seen.setdefault(identity_of(manifest.object), [])
+        if manifest.object not in earlier:
+            earlier.append(manifest.object)
+            kept.append(manifest)
+    return kept

@@ -1,0 +1,75 @@
+"""Decides whether two objects are one, and whether two sets of workloads are variants of one application."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import NamedTuple
+
+from cluster._kubernetes.api.kinds import may_be_custom
+from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of, namespace_of
+from cluster._survive.application.model import WORKLOAD_KINDS
+
+_KEEPING_PODS = (*WORKLOAD_KINDS, "ReplicationController", "Rollout", "DeploymentConfig")
+
+
+class Identity(NamedTuple):
+    """What a cluster holds only once. `group` is empty for a built-in kind, which may have had several."""
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+
+
+class Program(NamedTuple):
+    """A workload as its variants have it too: the images lack their registries and tags."""
+
+    name: str
+    images: frozenset[str]
+
+
+def identity_of(obj: Object) -> Identity:
+    group = obj["apiVersion"].rpartition("/")[0] if may_be_custom(obj) else ""
+    return Identity(group, obj["kind"], namespace_of(obj), name_of(obj))
+
+
+def is_workload(obj: Object) -> bool:
+    return obj["kind"] in _KEEPING_PODS
+
+
+def program_of(workload: Object, release: str = "") -> Program:
+    """Returns what identifies the program of a workload across installations.
+
+    `release` is taken off the name, because another installation of the same chart has another."""
+    spec = dict_or_empty(workload.get("spec"))
+    pod = dict_or_empty(dict_or_empty(spec.get("template")).get("spec")) or spec
+    images = set()
+    for container in list_or_empty(pod.get("containers")):
+        image = str(dict_or_empty(container).get("image", ""))
+        images.add(image.partition("@")[0].rpartition("/")[2].partition(":")[0])
+    return Program(name_of(workload).removeprefix(f"{release}-"), frozenset(images))
+
+
+def runs_the_same(one: Program, other: Program) -> bool:
+    """Compares workloads that come from one base, whatever an overlay has made of their names.
+
+    One of them may have a sidecar more. With other images, the base is only a pattern for several applications."""
+    return one.images <= other.images or other.images <= one.images
+
+
+def is_named_alike(one: Program, other: Program) -> bool:
+    """Compares workloads of which one may have been rendered from the other, with a prefix before its name."""
+    shorter, longer = sorted((one.name, other.name), key=len)
+    return f"-{longer}".endswith(f"-{shorter}") and not one.images.isdisjoint(other.images)
+
+
+def alike(
+    programs: Sequence[Program], others: Sequence[Program], is_same: Callable[[Program, Program], bool]
+) -> list[Program]:
+    """Returns the programs that have a like among the others."""
+    return [program for program in programs if any(is_same(program, other) for other in others)]
+
+
+def is_most(some: Collection[Program], programs: Collection[Program]) -> bool:
+    """Half is not enough: two applications of one workload are no variants because each brings its own Redis."""
+    return 2 * len(some) > len(programs)

@@ -1,0 +1,1 @@
+"""Turns `faults` into `scenarios`, runs them, and measures the `harm` in each `observation`."""

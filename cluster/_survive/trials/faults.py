@@ -1,0 +1,448 @@
+"""What production does to an application. Each fault is a timeline that lasts as long as its effects, and no longer."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from cluster._base.config import PROFILES
+from cluster._base.units import format_duration
+from cluster._kubernetes.api import views
+from cluster._survive.application.model import Ref, Workload, patience, pre_stop_sleep
+from cluster._survive.application.options import STARTUP
+from cluster._survive.application.placement import drifts_in_rollouts, exclusive_keys
+from cluster._survive.application.setup import LAG, Setup
+
+Entry = str | dict[str, Any]
+Aim = Literal["layers", "nodes", "zones", "all"]
+"""How a fault's trials are made: one for each layer of workloads, for as many nodes or zones as it takes to strike
+every workload, or one for all."""
+
+SLOW = 0.5
+"""Seconds by which everything that a slow dependency sends is late."""
+NEW_NODES = 5.0
+"""Seconds for which the pods that an upgrade has evicted, and that have ended, wait for a node."""
+_BRIEF = 5.0
+_MARGIN = 8.0
+_MOST_SAMPLED = 12
+_MOST_ROLLOUTS, _MOST_REAL_ROLLOUTS = 12, 4
+_LONGEST_REAL_DELAY = 60
+_LONGEST = 900.0
+"""No wait is longer, whatever the manifests say."""
+_LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
+
+
+class Course:
+    """Writes the entries of one trial, which strikes `workloads`. `fast`: the cluster's own timeouts are divided.
+
+    With an `address`, the fault is on the way from these workloads to that server outside of the cluster."""
+
+    def __init__(
+        self, setup: Setup, workloads: Sequence[Workload], fault: Fault, *, fast: bool, address: str = ""
+    ) -> None:
+        self.setup = setup
+        self.address = address
+        self.workloads = workloads
+        self.timing = PROFILES["fast" if fast else "kubernetes"]
+        self.timeout = setup.options.timeout
+        aimed = {workload.ref for workload in workloads}
+        self.asked = [ref for ref, needed in setup.needs.items() if fault.aim != "layers" or aimed.intersection(needed)]
+        """The Services that the fault could harm. Which those are on a node is known only afterwards."""
+        self.within = max(map(setup.options.within_of, self.asked), default=setup.options.within)
+        self.rate = _real_rate(fault, len(self.asked)) if setup.is_real else fault.rate
+        self._is_brief = fault.is_brief
+        most = max(workload.replicas for workload in setup.workloads)
+        self._streak = min(120, max(16, 8 * most))
+        """So many answers in a row do not happen while even one pod of a Service fails its share."""
+
+    def rate_for(self, service: Ref) -> float:
+        """Returns the requests a second. One pod of many gets few of them, and chance must not hide its short harm."""
+        if self.setup.is_real or not self._is_brief:
+            return self.rate
+        asked = self.setup.application.services[service]
+        if self.setup.has_local_clients(asked):
+            return self.rate
+        pods = sum(self.setup.application.workloads[ref].replicas for ref in asked.workloads)
+        return self.rate * min(pods, _MOST_SAMPLED)
+
+    def seconds(self, value: float) -> str:
+        return format_duration(round(min(value, _LONGEST), 3))
+
+    def wait(self, seconds: float) -> Entry:
+        return {"wait": self.seconds(seconds)}
+
+    def together(self, entries: Iterable[Entry], how: str = "parallel") -> Entry:
+        found = list(entries)
+        return found[0] if len(found) == 1 else {how: found}
+
+    def each(self, action: str) -> Entry:
+        """Returns the action on one pod of each workload."""
+        return self.together({action: f"one of pods:{workload.pods}"} for workload in self.workloads)
+
+    def pods(self, workloads: Iterable[Workload]) -> str:
+        return "pods:" + ";".join(workload.pods for workload in workloads)
+
+    def dependency(self) -> str:
+        """Returns the target for what is slow or away."""
+        return f"address:{self.address}" if self.address else self.pods(self.workloads)
+
+    def callers(self) -> Sequence[Workload]:
+        return self.workloads if self.address else self.setup.callers(workload.ref for workload in self.workloads)
+
+    def all_hold(self, conditions: Iterable[str], within: float) -> Entry:
+        """Returns waits for objects, one after the other. Side by side, every change would wake them all."""
+        return self.together(self._awaits(conditions, within), "sequence")
+
+    def _awaits(self, conditions: Iterable[str], within: float) -> list[Entry]:
+        return [{"await": text, "within": self.seconds(within)} for text in conditions]
+
+    def answering(self, more: float = 0.0) -> Entry:
+        """Returns the wait until every Service answers steadily, which allows for a start of its pods, and `more`."""
+        return self.answering_within(more + _MARGIN + self.start_time(self.setup.workloads))
+
+    def answering_within(self, seconds: float) -> Entry:
+        """A Service that has not begun to answer steadily after this time has not recovered."""
+        names = (self.setup.application.services[ref].name for ref in self.asked)
+        conditions = (f"operations of {name} answering >= {self._streak}" for name in names)
+        return self.together(self._awaits(conditions, seconds + self._streak / self.rate))
+
+    def replaced(self, rounds: int = 1) -> list[Entry]:
+        """Returns the waits until the workloads have their new pods, and the proxies know them."""
+        limit = 20.0 + rounds * (self.start_time(self.workloads) + self.grace())
+        kept = [workload for workload in self.workloads if workload.ref.kind != "Pod"]
+        gone = [f"pods {workload.pods} terminating = 0" for workload in self.workloads]
+        return [self.wait(1.0), self.all_hold([*map(is_ready, kept), *gone], limit), self.wait(LAG + 0.5)]
+
+    def lag(self) -> Entry:
+        return {"delay": self.seconds(LAG), "to": "kind:proxy", "name": "slow-proxies", "mayMiss": True}
+
+    def start_time(self, workloads: Iterable[Workload]) -> float:
+        """Returns how long a start may take, by their probes and by what the run without faults has seen."""
+        return max([STARTUP + 1.5 * self.setup.start_time, *map(self._start_time_of, workloads)])
+
+    def _start_time_of(self, workload: Workload) -> float:
+        ready = max(map(first_answer, workload.probes("readinessProbe")), default=0)
+        started = max((first_answer(probe) + patience(probe) for probe in workload.probes("startupProbe")), default=0)
+        program = self.setup.options.start_of(workload)
+        # Its old node and its new one each have to report the disk, and Kubernetes' kubelet backs off in between.
+        disk = 2 * self.timing.volumes_in_use_update if workload.has_claims else 0.0
+        return float(disk + program + ready + min(started, 30) + workload.spec.get("minReadySeconds", 0))
+
+    def pods_of(self, workload: Workload) -> int:
+        return self.setup.stage.workers if workload.ref.kind == "DaemonSet" else workload.replicas
+
+    def grace(self) -> float:
+        return float(max(workload.pod["terminationGracePeriodSeconds"] for workload in self.workloads))
+
+    def toleration(self) -> float:
+        """Returns how long the pods stay on a lost node. One that stays for ever does not lengthen the trial."""
+        stated = (
+            views.eviction_delay(_LOST_NODE, workload.pod.get("tolerations") or ()) for workload in self.setup.workloads
+        )
+        return max([self.timing.default_toleration, *filter(None, stated)])
+
+
+def first_answer(probe: Mapping[str, int]) -> int:
+    """Returns the seconds by which a probe can be late in finding a container that is up."""
+    return probe.get("initialDelaySeconds", 0) + probe.get("successThreshold", 1) * probe["periodSeconds"]
+
+
+def _real_rate(fault: Fault, services: int) -> float:
+    """Returns the requests a second to each Service. The 50 s until a lost node is noticed pass in two, and need
+    more. Many Services share what the machine can carry."""
+    most = 15 if fault.is_slow else 6
+    return float(min(most, max(2 * most // 3, 6 * most // services)))
+
+
+def is_ready(workload: Workload) -> str:
+    ref = workload.ref
+    if ref.kind in ("Pod", "ReplicationController") or _strategy(workload) == "OnDelete":
+        return f"pods {workload.pods} are Ready"
+    return f"{ref.kind.lower()} {ref.namespace}/{ref.name} is rolled out"
+
+
+def _strategy(workload: Workload) -> str:
+    return str((workload.spec.get("strategy") or workload.spec.get("updateStrategy") or {}).get("type", ""))
+
+
+def _kill(course: Course) -> list[Entry]:
+    recovery = [course.wait(LAG + 0.5), course.answering(), course.all_hold(_ready(course), 60.0)]
+    return [course.lag(), course.each("restart"), *recovery, "heal"]
+
+
+def _ready(course: Course) -> list[str]:
+    return [is_ready(workload) for workload in course.workloads]
+
+
+def _hang(course: Course) -> list[Entry]:
+    # In production a pod has long outlived the initial delay of its liveness probe, so the new one has to as well.
+    probes = [probe for workload in course.workloads for probe in workload.asking_probes("livenessProbe")]
+    delay = max((probe.get("initialDelaySeconds", 0) for probe in probes), default=0)
+    waited = min(delay, _LONGEST_REAL_DELAY) if course.setup.is_real else delay
+    if noticed := max(map(_until_noticed, course.workloads)):
+        recovery = course.answering(noticed + delay - waited)
+    else:
+        recovery = course.answering_within(max(1.0, course.within - course.timeout))
+    # A request that hangs fails only at its timeout, so until then all requests that end are answered ones.
+    hang = [course.each("pause"), course.wait(course.timeout + 0.5), recovery, "heal"]
+    return [course.wait(waited), *hang] if waited else hang
+
+
+def _until_noticed(workload: Workload) -> float:
+    """Returns the time in which its probes would take a pod that hangs out of the Service, or restart it."""
+    ready = [patience(probe) for probe in workload.asking_probes("readinessProbe")]
+    live = [patience(probe) for probe in workload.asking_probes("livenessProbe")]
+    restarted = max(live) + workload.pod["terminationGracePeriodSeconds"] if live else 0.0
+    # Where readiness takes no pod out, as with a single one, only the restart ends the harm.
+    return float(max([*ready, restarted]))
+
+
+def _delete(course: Course) -> list[Entry]:
+    return [course.lag(), course.each("delete"), *course.replaced(), "heal"]
+
+
+def _restart(workload: Workload, stamp: str) -> Entry:
+    kind, where, name = workload.ref
+    template = {"metadata": {"annotations": {"capstan.io/rollout": stamp}}}
+    return {
+        "patch": {"object": f"{kind.lower()}/{name}", "namespace": where, "patch": {"spec": {"template": template}}}
+    }
+
+
+def _rollout(course: Course) -> list[Entry]:
+    patches = [_restart(workload, course.setup.options.stamp) for workload in course.workloads]
+    rounds = max(map(course.pods_of, course.workloads))
+    return [course.lag(), course.together(patches), *course.replaced(rounds), "heal"]
+
+
+def _rolls_out(_: Setup, workload: Workload) -> bool:
+    partition = ((workload.spec.get("updateStrategy") or {}).get("rollingUpdate") or {}).get("partition")
+    is_held = _strategy(workload) == "OnDelete" or workload.spec.get("paused") or partition
+    return workload.ref.kind in ("Deployment", "StatefulSet", "DaemonSet") and not is_held
+
+
+def _drain(course: Course) -> list[Entry]:
+    everything = list(course.setup.application.workloads.values())
+    limit = 10.0 + course.start_time(everything) + _pre_stop(everything)
+    drain = {"drain": f"node-of:{course.workloads[0].pods}", "within": course.seconds(limit)}
+    after = [course.wait(LAG + 1.0), course.answering(), "heal"]
+    return [course.lag(), drain | {"blocking": True, "mayMiss": True}, *after]
+
+
+def _upgrade(course: Course) -> list[Entry]:
+    pause = _pre_stop(course.workloads) + NEW_NODES
+    evict = {
+        "evict": course.pods(course.workloads),
+        "within": course.seconds(pause + course.start_time(course.workloads)),
+    }
+    cordon = {"cordon": "workers", "for": course.seconds(pause), "mayMiss": True}  # it is not meant to touch a pod
+    evicting = {"parallel": [evict | {"blocking": True, "mayMiss": True}, course.wait(pause)]}
+    return [course.lag(), cordon, evicting, *course.replaced(), "heal"]
+
+
+def _pre_stop(workloads: Iterable[Workload]) -> float:
+    return max(pre_stop_sleep(container) for workload in workloads for container in workload.containers)
+
+
+def _is_ready_blindly(workload: Workload) -> bool:
+    has_successors = workload.replicas > 1 and workload.ref.kind not in ("DaemonSet", "StatefulSet")
+    return has_successors and not workload.probes("readinessProbe") and not workload.probes("startupProbe")
+
+
+def is_rolled_out_first(setup: Setup, workload: Workload) -> bool:
+    """Returns whether a rollout may bring its pods together, and cannot stall."""
+    may_stall = workload.has_claims or exclusive_keys(workload) or setup.room_of(workload.ref)
+    return drifts_in_rollouts(workload) and not may_stall and not setup.is_running
+
+
+def _roll_until_together(course: Course, places: str) -> list[Entry]:
+    """Returns rollouts that go on until the pods have only one of these places, as they may have in production."""
+    drifting = (workload for workload in course.workloads if is_rolled_out_first(course.setup, workload))
+    series: list[Entry] = [{"sequence": _rollouts_while_apart(course, workload, places)} for workload in drifting]
+    return [course.together(series), course.answering()] if series else []
+
+
+def _rollouts_while_apart(course: Course, workload: Workload, places: str) -> list[Entry]:
+    limit = 20.0 + workload.replicas * (course.start_time([workload]) + course.grace())
+    done = course.all_hold([is_ready(workload), f"pods {workload.pods} terminating = 0"], limit)
+    if_apart = {"when": f"pods {workload.pods} {places} > 1", "within": "100ms", "mayMiss": True}
+    most = _MOST_REAL_ROLLOUTS if course.setup.is_real else _MOST_ROLLOUTS
+    return [{"sequence": [_restart(workload, f"before-{number}"), done], **if_apart} for number in range(most)]
+
+
+def _lose(action: str, role: str, places: str) -> Callable[[Course], list[Entry]]:
+    def entries(course: Course) -> list[Entry]:
+        timing = course.timing
+        noticed = course.all_hold(["nodes notready >= 1"], 2 * timing.node_monitor_grace + 10.0)
+        replaced = course.toleration() + 2 * timing.eviction_interval
+        lost = {action: f"{role}:{course.workloads[0].pods}"}
+        first = [*_roll_until_together(course, places), lost, noticed]
+        if any(map(_is_ready_blindly, course.setup.workloads)):  # its new pods can fail requests long after it answers
+            return [*first, course.wait(replaced + course.timeout), course.answering(), "heal"]
+        return [*first, course.wait(course.timeout), course.answering(replaced), "heal"]
+
+    return entries
+
+
+def _slow(course: Course) -> list[Entry]:
+    callers = course.pods(course.callers())
+    delay = {"delay": course.seconds(SLOW), "from": course.dependency(), "to": callers, "mayMiss": True}
+    return [delay, course.wait(_BRIEF), "heal"]
+
+
+def _away(course: Course) -> list[Entry]:
+    """Cuts only the callers off, so that the dependency's own probes pass, and calls hang as they do in a real loss."""
+    callers = course.callers()
+    course.timeout = max(course.timeout, course.within)
+    live = (patience(probe) for caller in callers for probe in caller.asking_probes("livenessProbe"))
+    cut = {"partition": [course.pods(callers), course.dependency()], "mayMiss": True}
+    return [cut, course.wait(max([course.timeout, *live]) + 2.0), "heal"]
+
+
+def _is_called(setup: Setup, workload: Workload) -> bool:
+    return bool(setup.callers([workload.ref]))
+
+
+def _dns(course: Course) -> list[Entry]:
+    return [{"dns": course.pods(course.workloads), "mayMiss": True}, course.wait(_BRIEF), "heal"]
+
+
+def _control_plane(course: Course) -> list[Entry]:
+    away = 2 * _BRIEF if course.setup.is_real else 60.0
+    return [{"poweroff": "masters"}, course.wait(away), "heal", course.all_hold(["store is writable"], 60.0)]
+
+
+def _shows_hangs(setup: Setup, workload: Workload) -> bool:
+    if _is_called(setup, workload):
+        return True
+    return any(setup.questions[service.ref].sees_hangs for service in setup.asked_services(workload.ref))
+
+
+def _is_replaceable(setup: Setup, workload: Workload) -> bool:
+    """A pod without a controller would be gone from the user's own cluster for good."""
+    return workload.ref.kind != "Pod" or not setup.is_running
+
+
+def _is_evicted(setup: Setup, workload: Workload) -> bool:
+    return workload.ref.kind != "DaemonSet" and _is_replaceable(setup, workload)
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """`title` is its row in the table, and `moment` says when a harm occurs; {} stands for the struck workloads.
+
+    `fits` says which workloads it is for, and `unfit` why it was not tried if there is none. A fault that `is_slow`
+    takes minutes by Kubernetes' timeouts. One that `withholds` takes away what a program needs for its answers:
+    while it lasts, a prompt error is the best that the program can do. `rate` is that of the requests to
+    each Service in the simulator, where a long harm needs only few.
+
+    One that `replaces_pods` lets them end gracefully, and one that `strikes_nodes` touches the pods of others too.
+    If it does not come to its end, it is said to block the `progress`. The harm of one that `is_brief` may
+    last only a second, and concern only one pod."""
+
+    title: str
+    moment: str
+    aim: Aim
+    entries: Callable[[Course], list[Entry]]
+    fits: Callable[[Setup, Workload], bool] = lambda *_: True
+    unfit: str = ""
+    is_slow: bool = False
+    withholds: bool = False
+    rate: float = 10.0
+    replaces_pods: bool = False
+    progress: str = ""
+    is_brief: bool = False
+
+    @property
+    def strikes_nodes(self) -> bool:
+        return self.aim in ("nodes", "zones")
+
+    @property
+    def strikes_one_pod(self) -> bool:
+        """Whether it strikes the pods of a workload one at a time, so that a second replica changes its effect."""
+        return self.aim == "layers" and not self.withholds
+
+
+_NO_CALLS = "no pod connected to another"
+FAULTS: Mapping[str, Fault] = {
+    "kill": Fault("a pod is killed", "a pod of {} is killed", "layers", _kill, rate=8.0, is_brief=True),
+    "hang": Fault(
+        "a pod hangs",
+        "a pod of {} hangs",
+        "layers",
+        _hang,
+        _shows_hangs,
+        "a TCP connection shows no hang",
+        rate=2.0,
+        is_brief=True,
+    ),
+    "delete": Fault(
+        "a pod is deleted",
+        "a pod of {} is deleted",
+        "layers",
+        _delete,
+        _is_replaceable,
+        "no pod has a controller",
+        rate=8.0,
+        replaces_pods=True,
+        is_brief=True,
+    ),
+    "rollout": Fault(
+        "a rollout",
+        "there is a rollout of {}",
+        "layers",
+        _rollout,
+        _rolls_out,
+        "no workload rolls out",
+        replaces_pods=True,
+        progress="rollout",
+    ),
+    "drain": Fault(
+        "a node is drained",
+        "a node of {} is drained",
+        "nodes",
+        _drain,
+        _is_evicted,
+        "no pod is evicted",
+        rate=8.0,
+        replaces_pods=True,
+        progress="drain",
+        is_brief=True,
+    ),
+    "upgrade": Fault(
+        "all nodes are drained",
+        "all nodes are drained, as in an upgrade",
+        "all",
+        _upgrade,
+        lambda setup, workload: setup.pods_beside(workload) > 1 and _is_evicted(setup, workload),
+        "no workload has several replicas",
+        rate=5.0,
+        replaces_pods=True,
+        progress="drain",
+    ),
+    "power": Fault(
+        "a node loses power",
+        "a node of {} loses power",
+        "nodes",
+        _lose("poweroff", "node-of", "nodes"),
+        is_slow=True,
+        rate=2.0,
+    ),
+    "zone": Fault(
+        "a zone is cut off",
+        "a zone of {} is cut off",
+        "zones",
+        _lose("isolate", "zone-of", "zones"),
+        is_slow=True,
+        rate=2.0,
+    ),
+    "slow": Fault(
+        "a dependency is slow", "calls to {} are slow", "layers", _slow, _is_called, _NO_CALLS, withholds=True
+    ),
+    "away": Fault(
+        "a dependency is away", "{} cannot be reached", "layers", _away, _is_called, _NO_CALLS, withholds=True
+    ),
+    "dns": Fault("DNS is away", "DNS is away", "all", _dns, withholds=True),
+    "control-plane": Fault("the control plane is away", "the control plane is away", "all", _control_plane, rate=2.0),
+}

@@ -1,0 +1,141 @@
+"""Has a study's trials made by the pool of the hunts, or by a Dask cluster, and keeps its files."""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, closing
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster._base.state_search import find_images
+from cluster._entrances.admin.real_hunt.load import Room
+from cluster._entrances.admin.real_hunt.player import Order, Player
+from cluster._experiments.campaign.job import Job
+from cluster._experiments.campaign.pool import PATIENCE, WorkerPool
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.history.secret_values import PRIVATE
+from cluster._survive.command.answer_folder import AnswerFolder
+from cluster._survive.command.output_filter import OutputFilter
+from cluster._survive.trials import job, serialization
+from cluster._survive.trials.cache import Cache
+from cluster._survive.trials.executor import Step
+from cluster._survive.trials.observation import Observation
+from cluster._survive.trials.scenarios import Trial, to_yaml
+
+_REAL_PATIENCE = 3600.0
+"""Seconds after which a trial on real containers counts as hanging. One waits for at most 15 minutes at a time."""
+_ENDING = 60.0
+"""Seconds in which a worker has to take its cluster down, or heal the user's."""
+_MOST_AT_ONCE = 8
+
+
+@dataclass(frozen=True, slots=True)
+class Means:
+    """Where and how trials are made. `home` has the `.capstan`, and `cluster` is the folder of a running cluster.
+    With 0 `jobs`, the machine decides. `variables` are those that the headers of requests need."""
+
+    home: Path
+    is_real: bool
+    cluster: Path | None = None
+    jobs: int = 0
+    dask: str = ""
+    variables: Mapping[str, str] | None = None
+
+
+class Workshop:
+    """The `Bench` of a study. Setting `cancel` acts like Ctrl-C."""
+
+    def __init__(
+        self,
+        means: Means,
+        folder: AnswerFolder,
+        output: OutputFilter,
+        on_progress: Callable[[Step], None] | None,
+        cancel: threading.Event | None,
+    ) -> None:
+        self._means = means
+        self._folder = folder
+        self._output = output
+        self._on_progress = on_progress
+        self._cancel = cancel or threading.Event()
+        self._cache = Cache(means.home, is_on=not means.is_real)
+        self._texts: dict[str, str] = {}
+        self._player: Player | None = None
+        self._stack = ExitStack()
+
+    @property
+    def spoiled(self) -> int:
+        """The runs that an overloaded machine has spoiled."""
+        return self._player.spoiled if self._player else 0
+
+    def keep(self, name: str, text: str) -> str:
+        """Writes a file for its owner alone, since it may hold a secret that the filter does not know as one."""
+        self._texts[name] = text
+        return str(self._folder.write(name, self._output.file(name, text), PRIVATE))
+
+    def perform(self, trials: Sequence[Trial]) -> Iterator[tuple[Trial, Observation]]:
+        orders = list(map(self._order, trials))
+        trial_of = {order.name: trial for order, trial in zip(orders, trials, strict=True)}
+        if self._player is None:
+            self._player = self._open_player(orders[0])
+            self._player.on_tick = self._check_cancel
+        return ((trial_of[order.name], _observation(result)) for order, result in self._player.play(orders))
+
+    def report(self, step: Step) -> None:
+        if self._on_progress is not None:
+            self._on_progress(self._output.step(step))
+
+    def close(self) -> None:
+        """Ends the trials that are under way. No cluster of theirs is left, and no fault in the user's."""
+        self._stack.close()
+        self._cache.prune()
+
+    def _order(self, trial: Trial) -> Order:
+        means, text = self._means, to_yaml(trial.document)
+        files = {trial.objects: self._texts[trial.objects]} if trial.objects else {}
+        arguments = {
+            "target": job.TARGET,
+            "name": trial.name,
+            "files": files,
+            "explains": not trial.fault,
+            "cluster": str(means.cluster) if trial.is_running else "",
+            "images": str(find_images(means.home)) if means.is_real else "",
+            "variables": dict(means.variables or {}),
+        }
+        name = self._cache.name_for([text, *files.values()])
+        # In a running cluster the trials would disturb each other, and a rollout could not be repeated.
+        return Order(name, trial.document["seed"], text, is_alone=trial.is_running, arguments=arguments)
+
+    def _open_player(self, example: Order) -> Player:
+        means = self._means
+        if means.dask:
+            return self._on_dask(example)
+        cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+        # A simulated run uses one core. A cluster of processes mostly waits, but its requests fail if it is starved.
+        most = means.jobs or min(_MOST_AT_ONCE, cores + cores // 2 if means.is_real else cores)
+        pool = WorkerPool(job.LOCAL, most, _REAL_PATIENCE if means.is_real else PATIENCE)
+        self._stack.callback(pool.dismiss, _ENDING if means.is_real else 0.0)
+        return Player(pool, self._cache, lambda: most, Room() if means.is_real and not means.jobs else None)
+
+    def _on_dask(self, example: Order) -> Player:
+        from cluster._entrances.admin.real_hunt.on_dask import DaskRuns  # slow imports that few studies need
+        from cluster._experiments.campaign.dask_pool import DaskPool
+
+        means = self._means
+        pool: DaskRuns | DaskPool
+        if means.is_real:
+            pool = DaskRuns(means.dask, job.standing_alone({"text": example.text, **example.arguments}))
+        else:
+            pool = DaskPool(Job(job.TARGET), means.dask)
+        self._stack.enter_context(closing(pool))
+        return Player(pool, self._cache, lambda: min(pool.size, means.jobs or pool.size))
+
+    def _check_cancel(self) -> None:
+        if self._cancel.is_set():
+            raise KeyboardInterrupt
+
+
+def _observation(result: Result) -> Observation:
+    return serialization.unpack(result.parcel) if result.parcel else Observation(problem=result.reason)

@@ -1,0 +1,260 @@
+"""Turns a fault into ordinary scenarios, with as few runs as it takes to strike each workload once."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import yaml
+
+from cluster._base.address_plan import LOOPBACK
+from cluster._base.documents.dumper import Dumper
+from cluster._base.units import format_duration, parse_duration
+from cluster._experiments.scenario.model import COMMAND
+from cluster._survive.application.model import ADDRESS, Ref, Service, Workload, patience
+from cluster._survive.application.request_kinds import Question
+from cluster._survive.application.setup import Setup
+from cluster._survive.application.staging import asked_name
+from cluster._survive.phrases import listed
+from cluster._survive.trials.faults import FAULTS, Course, Entry, first_answer, is_ready
+from cluster._survive.trials.observation import JUDGE, Observation
+
+FIRST = "first"
+"""The name of the run without faults."""
+_BACK_OFF = 30.0
+"""Seconds for which a kubelet may hold back a container that has ended several times."""
+_KEPT_CLIENTS, _KEPT_RATE = 3, 2.0
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """One run of one fault. `workloads` are those that it aims at, and `document` is its scenario as data."""
+
+    name: str
+    fault: str
+    moment: str
+    workloads: tuple[Ref, ...]
+    document: Mapping[str, Any]
+    is_running: bool = False
+    """It takes place in the user's running cluster."""
+    objects: str = ""
+    """The name of the file with its objects."""
+
+    @property
+    def address(self) -> Ref | None:
+        """The dependency outside of the cluster that it aims at, if it does."""
+        return next((ref for ref in self.workloads if ref.kind == ADDRESS), None)
+
+
+def to_yaml(*documents: Mapping[str, Any]) -> str:
+    return str(yaml.dump_all(documents, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=120))
+
+
+def way_name(service: Service, number: int) -> str:
+    """Returns the name of the clients that try one way of asking in the run without faults."""
+    return f"{service.name}.{number}"
+
+
+def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
+    """Returns the run without faults, which asks each Service in all its ways."""
+    services, timeout = setup.application.services, setup.options.timeout
+    clients = [
+        _clients(setup, services[ref], question, 5.0, timeout) | {"name": way_name(services[ref], number)}
+        for ref, questions in ways.items()
+        for number, question in enumerate(questions)
+    ]
+
+    def answering(which: int, seconds: float) -> Entry:
+        names = (way_name(services[ref], which % len(questions)) for ref, questions in ways.items())
+        awaits = [{"await": f"operations of {name} answering >= 8", "within": f"{seconds:g}s"} for name in names]
+        return {"parallel": awaits}
+
+    # First every port has to take connections. A program may need a little longer until it has its dependencies.
+    timeline = [answering(-1, 30.0), answering(0, 6.0)]
+    if not ways:
+        timeline = [{"wait": "100ms"}]
+    name = "-".join(filter(None, (FIRST, setup.part)))
+    document = _document(setup, name, "Every Service answers", clients, timeline, fast=False)
+    return Trial(name, "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
+
+
+def judge_trial(setup: Setup) -> Trial:
+    """Returns the run without faults in which the judge has to pass. It begins when every Service answers."""
+    course = Course(setup, setup.workloads, FAULTS["control-plane"], fast=False)
+    clients = [*_clients_of(course), *_judge(setup)]
+    document = _document(setup, "judge", "The judge passes", clients, [course.answering(30.0)], fast=False)
+    return Trial("judge", "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
+
+
+def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") -> Trial:
+    """Returns the trial of a fault on these workloads, or on one address. A fault on a node or a zone takes that of
+    the first workload."""
+    kind, application = FAULTS[fault], setup.application
+    address = refs[0].name if refs[0].kind == ADDRESS else ""
+    workloads = setup.workloads if address else [application.workloads[ref] for ref in refs]
+    fast = setup.stage.is_fast if setup.is_running else kind.is_slow and setup.is_real
+    course = Course(setup, workloads, kind, fast=fast, address=address)
+    back_off = _BACK_OFF if kind.withholds else 0.0
+    timeline = [course.answering(30.0), *kind.entries(course), course.answering(back_off)]
+    aim = setup.part if kind.aim == "all" else application.distinct_name_of(refs[0]).replace(":", "-")
+    name = "-".join(filter(None, (fault, aim))) + suffix
+    moment = moment_of(setup, fault, refs)
+    clients = [*_clients_of(course), *_judge(setup)]
+    if kind.replaces_pods:  # under any other fault they fare as the others do
+        clients += _keeping_clients(course)
+    title = f"The application answers when {moment}"
+    document = _document(setup, name, title, clients, timeline, fast=fast)
+    return Trial(name, fault, moment, tuple(refs), document, setup.is_running, setup.stage.file)
+
+
+def kept_name(service: Service) -> str:
+    """Returns the name of the clients that keep their connections."""
+    return f"{service.name} (kept connections)"
+
+
+def _clients_of(course: Course) -> list[dict[str, Any]]:
+    setup, services = course.setup, course.setup.application.services
+    return [
+        _clients(setup, services[ref], setup.questions[ref], course.rate_for(ref), course.timeout)
+        for ref in course.asked
+    ]
+
+
+def _keeping_clients(course: Course) -> Iterator[dict[str, Any]]:
+    setup = course.setup
+    for service in filter(setup.has_keeping_clients, map(setup.application.services.__getitem__, course.asked)):
+        clients = _clients(setup, service, setup.questions[service.ref], _KEPT_RATE, course.timeout)
+        clients |= {"name": kept_name(service), "clients": _KEPT_CLIENTS}
+        clients["options"]["keepAlive"] = True
+        # The policies let only clients from outside in.
+        if not setup.application.objects("NetworkPolicy", service.ref.namespace):
+            clients["at"] = "workers"
+        yield clients
+
+
+def _judge(setup: Setup) -> list[dict[str, Any]]:
+    judge = setup.options.judge
+    if judge is None:
+        return []
+    options = {"command": list(judge.command), "folder": judge.folder}
+    return [
+        {"type": COMMAND, "name": JUDGE, "clients": 1, "timeout": format_duration(judge.within), "options": options}
+    ]
+
+
+def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
+    """Returns the words for a fault on these workloads, such as "a pod of web is killed"."""
+    kind, names = FAULTS[fault], list(map(setup.application.name_of, workloads))
+    return kind.moment.format(names[0] if kind.strikes_nodes else listed(names))
+
+
+def _clients(setup: Setup, service: Service, question: Question, rate: float, timeout: float) -> dict[str, Any]:
+    name = service.ref.name if setup.is_running else asked_name(service)
+    options = {"service": name, "namespace": service.ref.namespace, "port": question.port, **question.options}
+    if question.protocol == "http" and setup.options.stated(service.ref).keeps_alive:
+        options["keepAlive"] = True
+    if service.is_headless and setup.is_running:
+        options["resolve"] = True
+    timing: dict[str, Any] = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}
+    if setup.has_local_clients(service):
+        pods = ";".join(setup.application.workloads[ref].pods for ref in service.workloads)
+        timing |= {"clients": setup.stage.workers, "at": f"nodes-of:{pods}"}
+    return {"type": question.protocol, "name": service.name, **timing, "options": options}
+
+
+def _document(
+    setup: Setup, name: str, title: str, clients: Sequence[Entry], timeline: Sequence[Entry], *, fast: bool
+) -> dict[str, Any]:
+    head: dict[str, Any] = {}
+    if cluster := _cluster(setup, fast=fast):
+        head["cluster"] = cluster
+    if not setup.is_real:
+        head["standIns"] = ["*"]
+    workloads = setup.application.workloads.values()
+    limit = 40.0 + sum(sorted(_start_limit(setup, workload) for workload in workloads)[-2:])
+    steady = {"conditions": list(map(is_ready, workloads)), "within": format_duration(limit), "after": "1s"}
+    return {
+        "capstan": 1,
+        "name": name,
+        "title": title,
+        "worlds": [setup.options.world],
+        "seed": setup.options.seed,
+        **head,
+        "workloads": list(clients),
+        "steadyState": steady,
+        "timeline": list(timeline),
+        "duration": format_duration(round(_scheduled(timeline) + 0.1, 3)),
+        "settle": "0s",
+        "checks": ["steady-state"],
+    }
+
+
+def _cluster(setup: Setup, *, fast: bool) -> dict[str, Any]:
+    stage = setup.stage
+    if stage.topology is None:
+        return {"zones": list(stage.zones)} if stage.zones else {}
+    cluster: dict[str, Any] = {"masters": 1, "workers": stage.workers}
+    if stage.zones:
+        cluster["zones"] = [node.zone for node in stage.topology.nodes]
+    cluster |= {"profile": "fast" if fast else "kubernetes", "objects": [stage.file], "capacity": stage.capacity}
+    if setup.is_real:
+        cluster |= {"journal": "events", "dns": True, "pack": 0}
+    if setup.options.pod_network != LOOPBACK:
+        cluster["podNetwork"] = setup.options.pod_network
+    return cluster
+
+
+def _start_limit(setup: Setup, workload: Workload) -> float:
+    """Returns the time that its programs and their probes need, for all pods that start one after the other."""
+    seconds = setup.options.start_of(workload) + workload.spec.get("minReadySeconds", 0)
+    seconds += sum(map(first_answer, (*workload.probes("readinessProbe"), *workload.probes("startupProbe"))))
+    seconds += sum(min(120, patience(probe)) for probe in workload.probes("startupProbe"))
+    if workload.spec.get("podManagementPolicy") == "OrderedReady":
+        seconds *= workload.replicas
+    return float(min(3600, seconds))
+
+
+def _scheduled(entries: Iterable[Entry]) -> float:
+    """Returns the seconds that the entries' waits add up to, which a scenario's `duration` has to cover."""
+    mappings = [entry for entry in entries if isinstance(entry, dict)]
+    return sum(parse_duration(entry.get("wait", 0)) + _scheduled(entry.get("parallel", ())) for entry in mappings)
+
+
+def groups(setup: Setup, fault: str, workloads: Sequence[Workload], placed: Observation) -> list[list[Workload]]:
+    """Returns the workloads of each trial. For nodes and zones that is a forecast from where `placed` had the pods."""
+    aim = FAULTS[fault].aim
+    if not workloads:
+        return []
+    if aim == "layers":
+        return setup.layers(workloads, needs_room=FAULTS[fault].progress == "rollout")
+    if aim == "all":
+        return [list(workloads)]
+    fullest = _fullest(placed, by_zone=aim == "zones")
+    found: dict[str, list[Workload]] = {}
+    for workload in sorted(workloads, key=lambda each: len(fullest.get(each.ref, ()))):
+        places = fullest.get(workload.ref) or [str(workload.ref)]
+        found.setdefault(next((place for place in places if place in found), places[0]), []).append(workload)
+    return list(found.values())
+
+
+def struck(trial: Trial, seen: Observation, *, fully: bool = False) -> set[Ref]:
+    """Returns the workloads that lost a pod. With `fully`, no other node or zone would have cost them more."""
+    aim = FAULTS[trial.fault].aim
+    if aim in ("layers", "all"):
+        return set(trial.workloads)
+    if not fully:
+        return {pod.owner for pod in seen.pods if pod.node in seen.nodes and pod.is_serving(seen.since)}
+    lost = {seen.zones[node] for node in seen.nodes} if aim == "zones" else seen.nodes
+    return {ref for ref, places in _fullest(seen, by_zone=aim == "zones").items() if lost & set(places)}
+
+
+def _fullest(seen: Observation, *, by_zone: bool) -> dict[Ref, list[str]]:
+    """Returns, in the order of their names, the nodes or zones that had most of each workload's pods."""
+    found = {}
+    for owner, pods in seen.pods_by_owner().items():
+        nodes = (pod.node for pod in pods if pod.is_serving(seen.since))
+        if counts := Counter(seen.zones.get(node, "") if by_zone else node for node in nodes):
+            found[owner] = sorted(place for place, count in counts.items() if count == max(counts.values()))
+    return found

@@ -1,0 +1,49 @@
+"""Packs an observation into bytes, for the way back from a worker and for the cache. Unpacking runs no code."""
+
+from __future__ import annotations
+
+from dataclasses import fields, is_dataclass
+from typing import Any
+
+import msgpack
+
+from cluster._experiments.history.run import Contact, Eviction
+from cluster._survive.application.model import Ref
+from cluster._survive.trials.observation import Observation, PodLife, Request, Ruling, Warned
+
+_RECORDS = (Observation, PodLife, Request, Ruling, Warned, Ref, Contact, Eviction)
+_COLLECTIONS = (tuple, frozenset)
+_TYPES = (*_RECORDS, *_COLLECTIONS)
+
+
+def pack(seen: Observation) -> bytes:
+    return _pack(seen)
+
+
+def unpack(parcel: bytes) -> Observation:
+    """Raises ValueError if the bytes are damaged."""
+    try:
+        seen = _unpack(parcel)
+    except (TypeError, LookupError, msgpack.UnpackException) as error:
+        raise ValueError(str(error)) from None
+    if not isinstance(seen, Observation):
+        raise ValueError("it is no observation")
+    return seen
+
+
+def _pack(value: object) -> bytes:
+    return bytes(msgpack.packb(value, default=_as_extension, strict_types=True))
+
+
+def _as_extension(value: Any) -> msgpack.ExtType:
+    parts = [getattr(value, each.name) for each in fields(value)] if is_dataclass(value) else list(value)
+    return msgpack.ExtType(_TYPES.index(type(value)), _pack(parts))
+
+
+def _unpack(data: bytes) -> Any:
+    return msgpack.unpackb(data, ext_hook=_of_extension)
+
+
+def _of_extension(code: int, data: bytes) -> Any:
+    kind: Any = _TYPES[code]
+    return kind(_unpack(data)) if kind in _COLLECTIONS else kind(*_unpack(data))

@@ -1,0 +1,171 @@
+"""Harms and the causes that lie in programs, from observations that are written by hand."""
+
+import pytest
+
+from cluster._experiments.history.run import Contact
+from cluster._survive.application.model import Ref
+from cluster._survive.application.options import Options
+from cluster._survive.application.request_kinds import Question
+from cluster._survive.application.setup import Setup
+from cluster._survive.application.staging import stage_for
+from cluster._survive.causes.diagnosis import Diagnosis
+from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.causes.kinds.kind import Cause
+from cluster._survive.causes.kinds.subject import Subject
+from cluster._survive.patches.proofs import verdict
+from cluster._survive.report import layout, wording
+from cluster._survive.report.result import Cell, Finding, Survival
+from cluster._survive.trials.harm import Harm, Yardstick, measure, stretches
+from cluster._survive.trials.observation import Observation, PodLife, Request
+from cluster._survive.trials.scenarios import Trial
+from tests.cluster.survive.applications import application, deployment, service
+
+
+def requests(failure_at, seconds=40):
+    """Returns ten a second. `failure_at` gives the kind of failure for each tenth of a second, or ""."""
+    kinds = ((tick / 10, failure_at(tick)) for tick in range(10 * seconds))
+    return [Request(due, due + (10 if kind == "timeout" else 0.001), kind) for due, kind in kinds]
+
+
+def harm(failure_at, *, withheld=False, has_pods=False, **facts):
+    seen = Observation(requests={"web": requests(failure_at)}, since=1.0, **facts)
+    waits = stretches(seen, default_toleration=True)
+    return wording.harm_text(measure("web", seen, Yardstick(10.0, waits, withheld, has_pods)))
+
+
+def between(first, last, kind="connection", every=1):
+    return lambda tick: kind if first <= tick < last and tick % every == 0 else ""
+
+
+def test_failures_before_the_fault_do_not_count():
+    assert harm(between(0, 9)) == "unharmed"
+
+
+def test_a_service_is_down_only_after_the_stated_time_without_an_answer():
+    assert harm(between(10, 109)) == "degraded, 100% for 10 s"
+    assert harm(between(10, 115)) == "down for 11 s"
+    assert harm(between(10, 310, every=2)) == "degraded, 50% for 30 s"
+
+
+def test_a_share_that_fails_for_good_is_down():
+    assert harm(between(10, 400, every=2), given_up=frozenset({"web"})) == "down, 50% keep failing"
+
+
+def test_shortened_waits_are_converted_to_those_of_kubernetes():
+    lost = {"fast": True, "noticed": 3.0, "until": 30.0}
+    assert harm(between(10, 185), **lost) == "down for 6 min"
+    assert harm(between(10, 30), **lost) == "down for 50 s"
+    assert harm(between(10, 30), has_pods=True, **lost) == "degraded, 100% for 50 s"
+    assert harm(between(10, 185), has_pods=True, **lost) == "down for 5 min"
+    assert harm(between(10, 30, every=2), **lost) == "degraded, 53% for 50 s"
+    assert harm(between(100, 110), **lost) == "degraded, 100% for 1.0 s"
+    assert harm(between(15, 80), **lost) == "down for 55 s"  # the fault took effect half a second late
+    assert harm(between(15, 32), **lost) == "degraded, 100% for 50 s"
+
+
+def test_prompt_errors_while_a_dependency_is_away_are_not_an_outage():
+    away = {"withheld": True, "until": 14.0}
+    assert harm(between(10, 140, "status"), **away) == "degraded, 100% for 13 s"
+    assert harm(between(10, 140, "timeout"), **away) == "down for 13 s"
+    assert harm(between(10, 260, "status"), **away) == "down for 12 s"
+
+
+@pytest.mark.parametrize(
+    ("cells", "strict", "status"),
+    [
+        ([Cell(Harm())], True, 0),
+        ([Cell(Harm("degraded"))], False, 0),
+        ([Cell(Harm("degraded"))], True, 1),
+        ([Cell(Harm(blocks="drain"))], True, 1),
+        ([Cell(Harm()), Cell(problem="no")], False, 2),
+        ([Cell(Harm("degraded"), "no")], False, 2),
+        ([Cell(Harm("down")), Cell(problem="no")], False, 1),
+        ([], False, 2),
+    ],
+)
+def test_the_status_is_zero_only_for_what_was_seen(cells, strict, status):
+    table = {fault: {"web": cell} for fault, cell in zip(("kill", "hang"), cells, strict=False)}
+    assert Survival("sim", 10.0, strict, {"web": ""}, table, (), {}, ()).status == status
+
+
+WEB, DB = Ref("Deployment", "default", "web"), Ref("Deployment", "default", "db")
+
+
+def causes_in_web(fault, failure_at, web=None, db=None, harm=Harm("down"), **facts):  # noqa: B008
+    """Returns the causes when something happens to db, which web calls, with the patches for each."""
+    probe = dict.fromkeys(("livenessProbe", "readinessProbe"), {"httpGet": {"path": "/health", "port": 80}})
+    app = application(deployment(container=probe), deployment("db"), service(), service("db", clusterIP="None"))
+    asked = dict.fromkeys(app.services, Question("http", 80, {"path": "/"}))
+    setup = Setup(app, stage_for(app, Options("proc"), "a"), Options("proc"), asked, {WEB: frozenset({DB})})
+    pods = (PodLife("default/web-1", WEB, 0.0, **(web or {})), PodLife("default/db-1", DB, 0.0, **(db or {})))
+    answers = {"web": requests(failure_at), "db": requests(lambda _: "")}
+    seen = Observation(requests=answers, pods=pods, since=1.0, until=14.0, **facts)
+    found = Diagnosis(setup, Trial("t", fault, "", (DB,), {}), seen).causes(Ref("Service", "default", "web"), harm)
+    mends = {cause.kind: CAUSES[cause.kind].mend(Subject(setup, cause.workload, cause.other)) for cause in found}
+    for mend in mends.values():
+        app.patched(mend.patches)  # it refuses a patch that makes an object invalid
+    return {kind: len(mend.patches) for kind, mend in mends.items()}
+
+
+def test_requests_that_hang_show_a_call_without_a_timeout():
+    assert causes_in_web("away", between(10, 40, "timeout")) == {"call-without-timeout": 0}
+    assert causes_in_web("away", between(10, 140, "status")) == {"needs-dependency": 0}
+
+
+def test_a_restart_is_blamed_on_the_liveness_probe_only_if_the_kubelet_has_killed():
+    failing = between(50, 140)
+    assert causes_in_web("away", failing, {"restarts": [6.0], "killed": [5.0]}) == {"liveness-asks-dependency": 1}
+    assert causes_in_web("away", failing, {"restarts": [6.0]}) == {"ends-without-dependency": 0}
+
+
+@pytest.mark.parametrize(("until", "cause"), [(39.0, {"address-resolved-once": 0}), (3.0, {"no-reconnect": 0})])
+def test_an_old_address_is_the_cause_only_while_it_is_dialled(until, cause):
+    dialled = (Contact("default/web-1", "", "", "", "127.1.1.1:80", 2.0, until),)
+    broken = {"given_up": frozenset({"web"}), "left_broken": frozenset({"web"}), "contacts": dialled}
+    gone = {"ip": "127.1.1.1", "deleted": 1.0, "ended": 2.0}
+    assert causes_in_web("rollout", between(20, 400, "status"), db=gone, **broken) == cause
+
+
+def test_a_wait_that_ends_never_explains_a_service_that_stays_down():
+    for_good = Harm("down", recovered=False)
+    assert causes_in_web("away", between(10, 400, "status"), harm=for_good) == {"unexplained": 0}
+
+
+def test_harm_without_a_known_cause_is_never_called_no_flaw():
+    finding = Finding("unexplained", False, "Requests failed.", "", (), category="unexplained")
+    survival = Survival("sim", 10.0, False, {"web": ""}, {"kill": {"web": Cell(Harm("down"))}}, (finding,), {}, ())
+    assert wording.headline(survival) == "web went down under the one fault tried. Some harm has no known cause."
+    assert "Harm without a known cause:" in layout.text(survival, str, str)
+
+
+def test_the_worst_phase_of_a_timer_lengthens_an_outage_but_makes_none():
+    seen = Observation(requests={"web": requests(between(10, 60))}, since=1.0)
+    assert measure("web", seen, Yardstick(10.0, luck=6.0)).outcome == "down"
+    assert measure("web", seen, Yardstick(10.0, has_pods=True, luck=6.0)).outcome == "degraded"
+
+
+def test_a_run_of_failures_by_chance_is_no_outage_while_a_pod_is_left():
+    seen = Observation(requests={"web": requests(between(10, 150))}, since=1.0)
+    assert measure("web", seen, Yardstick(10.0, has_pods=True, by_lot=15.0)).outcome == "degraded"
+    assert measure("web", seen, Yardstick(10.0, has_pods=True, by_lot=3.0)).outcome == "down"
+    assert measure("web", seen, Yardstick(10.0, by_lot=15.0)).outcome == "down"
+
+
+ALONE, PROBE, SHUTDOWN = (Cause(kind, WEB) for kind in ("one-replica", "no-readiness-probe", "no-graceful-shutdown"))
+LONG, SHORT = Harm("degraded", 9, 1.0, 8.0), Harm("degraded", 9, 1.0, 7.0)
+
+
+@pytest.mark.parametrize(
+    ("cause", "after", "left", "helped"),
+    [
+        (ALONE, Harm(), [], True),
+        (ALONE, Harm(), [ALONE], False),
+        (ALONE, SHORT, [PROBE], False),
+        (SHUTDOWN, SHORT, [PROBE], True),
+        (SHUTDOWN, SHORT, [Cause("unexplained", WEB)], False),
+        (SHUTDOWN, Harm("down"), [PROBE], False),
+        (Cause("blocking-budget", WEB), Harm(blocks="drain"), [], False),
+    ],
+)
+def test_a_patch_has_helped_only_if_its_cause_is_gone_and_the_harm_is_less(cause, after, left, helped):
+    assert verdict(cause, LONG, after, left)[0] is helped
