@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from fractions import Fraction
 from typing import Any
 
 from cluster._base.addresses import KUBELET_PORT
@@ -91,7 +92,7 @@ def _resources(config: Config, node: Object) -> Object:
     """Returns capacity and allocatable as parts of a merge patch, in which None removes a resource."""
     status, capacity = node.get("status") or {}, _capacity(config, node)
     allocatable = {**capacity, **{name: None for name in status.get("allocatable") or () if name not in capacity}}
-    if capacity != config.capacity and capacity == status.get("capacity"):
+    if capacity != config.capacity and _amounts(capacity) == _amounts(status.get("capacity")):
         return {"allocatable": allocatable}  # writing the others' resources could bring back one that has just gone
     return {"capacity": dict(config.capacity), "allocatable": allocatable}
 
@@ -164,9 +165,19 @@ def transition_events(node: Object, wanted: Object) -> list[NodeEvent]:
 def differs(wanted: Mapping[str, Any], written: Mapping[str, Any]) -> bool:
     """Whether more than heartbeats has changed. Fields that others have added do not count."""
     return any(
-        value != written.get(key) and _without_times(value) != _without_times(written.get(key))
+        value != written.get(key) and _meaning(key, value) != _meaning(key, written.get(key))
         for key, value in wanted.items()
     )
+
+
+def _meaning(field: str, value: Any) -> Any:
+    return _amounts(value) if field in ("capacity", "allocatable") else _without_times(value)
+
+
+def _amounts(resources: Mapping[str, str | None] | None) -> dict[str, Fraction]:
+    """The apiserver stores a quantity in whole thousandths and in a spelling of its own, such as 8Gi for 8192Mi."""
+    stated = {name: amount for name, amount in (resources or {}).items() if amount is not None}
+    return {name: quantity.parse(quantity.rounded_up(amount)) for name, amount in stated.items()}
 
 
 def _without_times(value: Any) -> Any:

@@ -66,3 +66,10 @@ def test_the_lease_names_its_node() -> None:
     assert made["metadata"]["ownerReferences"][0]["uid"] == "u"
     assert made["spec"]["leaseDurationSeconds"] == 40
     assert made["spec"]["renewTime"].endswith(".250000Z")
+
+
+def test_quantities_are_compared_by_their_values() -> None:
+    stored = {"capacity": {"cpu": "100k", "memory": "8Gi"}, "allocatable": {"cpu": "1m"}}
+    assert not differs({"capacity": {"cpu": "100000", "memory": "8192Mi"}, "allocatable": {"cpu": "0.0001"}}, stored)
+    assert differs({"capacity": {"cpu": "100000", "memory": "8193Mi"}}, stored)
+    assert differs({"allocatable": {"cpu": None}}, stored)
