@@ -5,6 +5,7 @@ import re
 import sys
 from graphlib import CycleError, TopologicalSorter
 from importlib.util import resolve_name
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -90,7 +91,6 @@ LIBRARY = (
     "store",
     "cluster._experiments.controls",
     "cluster._experiments.hunt",
-    "cluster._survive",
     "cluster._experiments.why",
     "cluster._kubernetes.addons",
     "cluster._experiments.checkers",
@@ -108,6 +108,25 @@ LIBRARY = (
     *REACH,
 )
 """What lies below `admin`, and so below every entrance: the command line, the page, the gym and the fixture."""
+
+STAGES = ("application", "sources", "trials", "causes", "patches", "report", "command")
+"""The stages of `survive`. Each may import those before it."""
+SURVIVE_VALUES = (
+    *(f"cluster._base.{name}" for name in "address_plan config documents errors formats printable units".split()),
+    *(f"cluster._experiments.{name}" for name in ("checkers", "history", "report", "scenario")),
+    "cluster._containers.simulated",
+    "cluster._survive.phrases",
+    "cluster._survive.refusals",
+    *API,
+)
+TRIAL_SHELLS = ("answer_folder", "cache", "job", "pool_executor")
+READS_MANIFESTS = ("cluster._entrances.admin.objects",)
+RUNS_CLUSTERS = ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY)
+
+
+def up_to(stage):
+    return (*(f"cluster._survive.{name}" for name in STAGES[: STAGES.index(stage) + 1]), *SURVIVE_VALUES)
+
 
 MAY_IMPORT: dict[str, tuple[str, ...]] = {
     # package: what of ours it may import besides itself; the longest matching name counts
@@ -330,12 +349,19 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *LIBRARY,
     ),
     "cluster._entrances.admin.real_hunt": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
-    "cluster._survive": (
-        "cluster._entrances.admin",
-        "cluster._containers.simulated",
-        "cluster._experiments.campaign",
-        *LIBRARY,
-    ),
+    "cluster._entrances.admin.handle": ("cluster._entrances.admin", "cluster._survive", *LIBRARY),
+    "cluster._survive.phrases": (),
+    "cluster._survive.refusals": SURVIVE_VALUES,
+    "cluster._survive.application": SURVIVE_VALUES,
+    "cluster._survive.sources": (*up_to("application"), "cluster._base.program", *READS_MANIFESTS),
+    "cluster._survive.sources.running_cluster": (*up_to("sources"), *RUNS_CLUSTERS),
+    "cluster._survive.trials": up_to("sources"),
+    **{f"cluster._survive.trials.{name}": (*up_to("trials"), *RUNS_CLUSTERS) for name in TRIAL_SHELLS},
+    "cluster._survive.causes": up_to("trials"),
+    "cluster._survive.patches": up_to("causes"),
+    "cluster._survive.patches.mend_chart": (*up_to("patches"), *READS_MANIFESTS),
+    "cluster._survive.report": up_to("patches"),
+    "cluster._survive.command": (*up_to("report"), *RUNS_CLUSTERS),
     "cluster._entrances.testing": (
         "cluster._entrances.admin",
         "cluster._kubernetes.apiserver.registry.reads.INITIAL_END",
@@ -345,7 +371,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster.testing": ("cluster._entrances.admin", "cluster._entrances.testing", *LIBRARY),
     "cluster.testing.plugin": ("capstan._pytest_plugin",),
-    "capstan": ("cluster._entrances.admin", "cluster.testing", *LIBRARY),
+    "capstan": ("cluster._entrances.admin", "cluster._survive", "cluster.testing", *LIBRARY),
     "cluster._legacy": (),
     "cluster._legacy.adapters": ("cluster", "store", "nodes", "bench", *APART),
     "cluster._entrances.gym": (
@@ -386,7 +412,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *REACH,
     ),
     "cluster._entrances.cli": ("store", "cluster", "bench", "capstan", *APART),
-    "cluster._entrances.ui": ("cluster._entrances.admin", "cluster._entrances.gym", *LIBRARY),
+    "cluster._entrances.ui": ("cluster._entrances.admin", "cluster._entrances.gym", "cluster._survive", *LIBRARY),
     "store": TALK,
     "nodes._kubelet": ("nodes._network", "nodes._runtime", "cluster._containers.simulated", *REACH),
     "nodes._kubelet.https": (
@@ -448,7 +474,7 @@ REAL_BY_NATURE = (
     "cluster/_entrances/admin/",
     "cluster/_survive/command/",
     "cluster/_survive/sources/",
-    *(f"cluster/_survive/trials/{name}.py" for name in ("cache", "job", "pool_executor", "serialization")),
+    *(f"cluster/_survive/trials/{name}.py" for name in TRIAL_SHELLS),
     *(f"cluster/_survive/patches/{name}.py" for name in ("drafts", "mend_chart", "mend_overlay")),
     "cluster/_legacy/adapters/",
     "cluster/_base/spool.py",
@@ -868,6 +894,13 @@ def test_a_planted_import_of_the_command_line_is_found(where, line):
         ("cluster/_world/host.py", "from cluster._world import rpc"),
         ("nodes/_kubelet/pods.py", "from nodes._network.datapath import relay"),
         ("store/raft/log.py", "import bench"),
+        *((f"cluster/_survive/{stage}/__init__.py", f"from .. import {later}") for stage, later in pairwise(STAGES)),
+        ("cluster/_survive/trials/pool_executor.py", "from cluster._survive import causes"),
+        ("cluster/_survive/trials/harm.py", "from cluster._experiments import execution"),
+        ("cluster/_survive/causes/diagnosis.py", "from cluster._experiments import campaign"),
+        ("cluster/_survive/report/gate.py", "from cluster._entrances import admin"),
+        ("cluster/_experiments/execution/nemesis/ambush/__init__.py", "from cluster._survive import trials"),
+        ("cluster/_entrances/admin/runs.py", "from cluster._survive import trials"),
     ],
 )
 def test_a_planted_import_of_a_higher_layer_is_found(where, line):

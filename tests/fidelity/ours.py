@@ -21,12 +21,12 @@ from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import reader
 from cluster._kubernetes.api.meta import deep_copy
 from cluster._survive.application.options import Options
+from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes.exploration import Explorer
 from cluster._survive.causes.first_run import first_run
 from cluster._survive.command.world import choose_pod_network
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.observation import observe
-from cluster._survive.trials.scenarios import to_yaml
 from nodes._kubelet import component
 from nodes._runtime.stages import ContainerRun, ImageBehaviour
 from tests.cluster.survive.applications import application

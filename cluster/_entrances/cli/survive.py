@@ -15,11 +15,11 @@ from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import output as out
 from cluster._survive.application.options import FAIL_ON
 from cluster._survive.command.answer_files import JSON, MARKDOWN, PAGE, SARIF
-from cluster._survive.command.answer_folder import JUNIT
 from cluster._survive.command.request import survive
 from cluster._survive.command.settings import NAME, schema
 from cluster._survive.report import layout, records, screen, wording
 from cluster._survive.report.result import Survival
+from cluster._survive.sources.own_files import JUNIT
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.faults import FAULTS
 

@@ -10,7 +10,6 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._survive.application.model import Application, Ref, Workload
-from cluster._survive.trials.harm import Harm
 
 STARTUP = 3.0
 """Seconds that a simulated program is assumed to need until it listens and passes its probes."""
@@ -51,11 +50,6 @@ class Accepted:
     reason: str
     place: str
     up_to: float | None = None
-
-    def is_exceeded_by(self, harm: Harm) -> bool:
-        if self.up_to is None or harm.outcome != "down":
-            return False
-        return not harm.recovered or harm.silence > self.up_to or not self.up_to
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from cluster._survive.application.model import Ref
+from cluster._survive.application.options import Accepted
 from cluster._survive.application.setup import Setup
 from cluster._survive.causes.exploration import scenario_file
 from cluster._survive.causes.identity import Identity
@@ -16,9 +17,26 @@ from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Account, Cause, Mend
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.causes.outcomes import Outcome
-from cluster._survive.report.result import Incident, Proof
 from cluster._survive.trials import grounds, scenarios
+from cluster._survive.trials.cells import Incident
 from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.harm import Harm
+
+
+@dataclass(frozen=True, slots=True)
+class Proof:
+    """The fault was run again with the patch, and with the patches `beside` it. `helped` is None, and `problem` says
+    why, if that run showed nothing. `gain` says what has ceased, where the harm's figures do not show that. `rest`
+    names the causes of the harm that is left."""
+
+    helped: bool | None
+    before: Incident
+    after: Harm | None = None
+    scenario: str = ""
+    beside: tuple[str, ...] = ()
+    problem: str = ""
+    gain: str = ""
+    rest: tuple[str, ...] = ()
 
 
 class Sighting(NamedTuple):
@@ -76,9 +94,15 @@ def leads_in(setup: Setup, outcomes: Iterable[Outcome]) -> dict[Cause, Lead]:
     return leads
 
 
+def exceeds(harm: Harm, accepted: Accepted) -> bool:
+    if accepted.up_to is None or harm.outcome != "down":
+        return False
+    return not harm.recovered or harm.silence > accepted.up_to or not accepted.up_to
+
+
 def _is_accepted(setup: Setup, lead: Lead) -> bool:
     accepted = setup.options.acceptance_of(lead.identity.spellings)
-    return accepted is not None and not any(accepted.is_exceeded_by(each.incident.harm) for each in lead.sightings)
+    return accepted is not None and not any(exceeds(each.incident.harm, accepted) for each in lead.sightings)
 
 
 def _incident(setup: Setup, outcome: Outcome, service: Ref) -> Incident:

@@ -9,6 +9,7 @@ from typing import Any
 from cluster._base.units import format_duration
 from cluster._survive.application.model import ADDRESS, Ref
 from cluster._survive.application.setup import Setup
+from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes import lending
 from cluster._survive.causes.outcomes import Outcome, assess
 from cluster._survive.trials import judging, parts, scenarios, twins
@@ -60,7 +61,7 @@ class Explorer:
         setups = parts.split(setup, {ref for refs in aims.values() for ref in refs})
         for part in setups:
             if part.part:
-                self._bench.keep(part.stage.file, scenarios.to_yaml(*part.stage.objects))
+                self._bench.keep(part.stage.file, to_yaml(*part.stage.objects))
         outcomes: list[Outcome] = []
         waiting = dict(aims)
         while batch := self._plan(setups, waiting, suffix):
@@ -91,7 +92,7 @@ class Explorer:
             # The same annotation again would start no rollout.
             again = replace(setup, options=replace(setup.options, stamp=f"{setup.options.stamp}-again"))
             document = scenarios.trial_of(again, trial.fault, trial.workloads).document
-        self._bench.keep(scenario_file(trial), scenarios.to_yaml({**document, "checks": checks}))
+        self._bench.keep(scenario_file(trial), to_yaml({**document, "checks": checks}))
         return scenario_file(trial)
 
     def _plan(self, setups: Sequence[Setup], waiting: Aims, suffix: str) -> list[tuple[Trial, Setup]]:

@@ -15,6 +15,7 @@ from cluster._survive.application.options import Judge, Options
 from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage, stage_for
+from cluster._survive.application.yaml_files import OBJECTS, to_yaml
 from cluster._survive.causes.kinds import mistakes_in
 from cluster._survive.causes.kinds.kind import Mistake, Reading
 from cluster._survive.phrases import listed
@@ -25,7 +26,6 @@ from cluster._survive.trials.observation import Observation, Request
 from cluster._survive.trials.stalls import why_stuck
 
 Ways = Mapping[Ref, Sequence[Question]]
-OBJECTS = "application.yaml"
 _IN_A_ROW = 5
 
 
@@ -53,7 +53,7 @@ def first_run(application: Application, options: Options, bench: Bench, running:
     setup, runs = Setup(application, stage, options), 0
     while True:
         if running is None:
-            bench.keep(OBJECTS, scenarios.to_yaml(*setup.stage.objects))
+            bench.keep(OBJECTS, to_yaml(*setup.stage.objects))
         observations = _start_each_part(setup, ways, bench)
         seen, runs = _together(observations), runs + len(observations)
         if not seen.problem:
@@ -78,7 +78,7 @@ def _start_each_part(setup: Setup, ways: Ways, bench: Bench) -> list[Observation
     batch = []
     for part in parts.split(setup, setup.application.workloads):
         if part.part:
-            bench.keep(part.stage.file, scenarios.to_yaml(*part.stage.objects))
+            bench.keep(part.stage.file, to_yaml(*part.stage.objects))
         batch.append(scenarios.first_trial(part, {ref: ways[ref] for ref in ways if ref in part.application.services}))
     by_name = {trial.name: seen for trial, seen in bench.perform(batch)}
     return [by_name[trial.name] for trial in batch]

@@ -11,8 +11,8 @@ from cluster._survive.application.model import Ref, Service
 from cluster._survive.application.setup import Setup
 from cluster._survive.causes.diagnosis import Diagnosis
 from cluster._survive.causes.kinds.kind import Cause
-from cluster._survive.report.result import Cell
 from cluster._survive.trials import judging, neighbours
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.faults import FAULTS, is_rolled_out_first
 from cluster._survive.trials.harm import Harm, Yardstick, measure
 from cluster._survive.trials.observation import Observation

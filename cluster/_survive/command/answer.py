@@ -6,6 +6,7 @@ from dataclasses import fields
 
 from cluster._experiments.report import templates
 from cluster._survive.report import result, wording
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.faults import FAULTS
 
 _COLOURS = {"unharmed": "ok", "degraded": "unknown", "down": "fail", "unknown": "c8", "not tried": ""}
@@ -34,7 +35,7 @@ class Survival(result.Survival):
         return templates.for_notebook("survival", *head, list(self.services), rows, findings, remarks, self.folder)
 
 
-def _cell(cell: result.Cell) -> tuple[str, str]:
+def _cell(cell: Cell) -> tuple[str, str]:
     # A Service whose pods block a drain has lost no request, but must not be green.
     outcome = "degraded" if cell.outcome == "unharmed" and cell.harm else cell.outcome
     return _COLOURS[outcome], wording.marked_text(cell)

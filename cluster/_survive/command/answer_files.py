@@ -7,10 +7,11 @@ import os
 from pathlib import Path
 from urllib.parse import quote
 
-from cluster._survive.command.answer_folder import ANSWER, JUNIT, AnswerFolder
 from cluster._survive.report import layout, page, records, sarif
 from cluster._survive.report.result import Survival
 from cluster._survive.sources import kustomizations
+from cluster._survive.sources.own_files import ANSWER, JUNIT
+from cluster._survive.trials.answer_folder import AnswerFolder
 
 JSON, MARKDOWN, PAGE, SARIF = ANSWER, "summary.md", "survive.html", "survive.sarif"
 _PUBLIC = 0o644

@@ -16,11 +16,10 @@ from cluster._experiments.scenario.http_options import VARIABLE
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import FAIL_ON, Judge, Options, Stated
 from cluster._survive.application.topology import MOST_NODES, MOST_ZONES, topology_of
-from cluster._survive.command import settings
-from cluster._survive.command.output_filter import OutputFilter, assignments_in
+from cluster._survive.command import first_settings, settings
 from cluster._survive.command.settings import LONGEST, LONGEST_START, Settings
-from cluster._survive.report import first_settings
 from cluster._survive.report.result import Survival
+from cluster._survive.sources.output_filter import OutputFilter, assignments_in
 from cluster._survive.sources.reading import Sources
 
 _MOST_JOBS = 64

@@ -23,14 +23,14 @@ from cluster._survive.application.options import Options
 from cluster._survive.application.staging import Stage
 from cluster._survive.command import answer_files, arguments
 from cluster._survive.command.answer import Survival
-from cluster._survive.command.answer_folder import AnswerFolder
 from cluster._survive.command.arguments import Arguments
-from cluster._survive.command.output_filter import OutputFilter
 from cluster._survive.command.settings_files import find_settings, read_baseline
 from cluster._survive.command.study import check, study
 from cluster._survive.command.world import choose_pod_network, choose_world, imitated_images
 from cluster._survive.patches.editor import Editor
+from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.sources.reading import Sources
+from cluster._survive.trials.answer_folder import AnswerFolder
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.pool_executor import Means, Workshop
 
@@ -126,7 +126,8 @@ def survive(
             editor = None if on else Editor(sources, found.application)
             survival = study(found.application, options, workshop, found.stage, earlier, editor)
         notes = _all_notes([*sources.notes, *survival.notes], stated.place, workshop.spoiled)
-        survival = output.answer(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
+        survival = output.masked(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
+        survival = replace(survival, files_with_secrets=tuple(sorted(output.files_with_secrets)))
         answer_files.write(survival, folder)
         if init:
             given.write_first_settings(survival, found.application, output)

@@ -11,11 +11,11 @@ from pathlib import Path
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._survive.command import settings
-from cluster._survive.command.answer_folder import ANSWER
-from cluster._survive.command.output_filter import OutputFilter
 from cluster._survive.command.settings import Settings
 from cluster._survive.report import baseline
 from cluster._survive.report.baseline import Baseline
+from cluster._survive.sources.output_filter import OutputFilter
+from cluster._survive.sources.own_files import ANSWER
 
 NONE = "none"
 _OF_ANOTHER_KIND = re.compile(r"""^["']?(apiVersion|capstan|jobs|stages|tasks|steps)["']?\s*:""", re.MULTILINE)

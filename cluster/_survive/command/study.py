@@ -22,8 +22,9 @@ from cluster._survive.phrases import listed
 from cluster._survive.report import entrances, findings
 from cluster._survive.report.baseline import Baseline
 from cluster._survive.report.gate import gate_for
-from cluster._survive.report.result import Cell, Diff, Finding, Incident, Survival
+from cluster._survive.report.result import Diff, Finding, Survival
 from cluster._survive.trials import grounds, judging, neighbours, twins
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.executor import Bench
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.observation import JUDGE
@@ -130,7 +131,7 @@ def _findings_of_judge(explorer: Explorer, setup: Setup, outcomes: Sequence[Outc
         if harm := outcome.judged.harm:
             trial, scenario = outcome.trial, explorer.keep_for_judge(setup, outcome)
             incidents.append(Incident(JUDGE, trial.fault, trial.moment, harm, scenario))
-    return judging.findings_of(setup.options.judge, incidents) if setup.options.judge else ()
+    return findings.of_judge(setup.options.judge, incidents) if setup.options.judge else ()
 
 
 def _diff(

@@ -13,10 +13,10 @@ from cluster._base.documents import reader
 from cluster._kubernetes.api import patch
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
 from cluster._survive.application.model import Manifest, Ref
+from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.patches import yaml_edits
 from cluster._survive.patches.drafts import Files, mirrored, real_path
 from cluster._survive.sources import kustomizations
-from cluster._survive.trials.scenarios import to_yaml
 
 _MERGE_KEYS = {"containers": "name", "initContainers": "name", "topologySpreadConstraints": "topologyKey"}
 

@@ -12,17 +12,16 @@ from dataclasses import replace
 from cluster._survive.application.model import ADDRESS, Application, Ref
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import stage_for
-from cluster._survive.causes.evidence import Lead, Sighting, leads_in
+from cluster._survive.application.yaml_files import OBJECTS, to_yaml
+from cluster._survive.causes.evidence import Lead, Proof, Sighting, leads_in
 from cluster._survive.causes.exploration import Aims, Explorer, scenario_file
-from cluster._survive.causes.first_run import OBJECTS
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Cause, Mend
 from cluster._survive.causes.outcomes import Outcome
-from cluster._survive.report.result import Proof
 from cluster._survive.trials.executor import Bench
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
-from cluster._survive.trials.scenarios import Trial, to_yaml
+from cluster._survive.trials.scenarios import Trial
 from cluster._survive.trials.strips import Strip
 
 _MOST_ROUNDS = 4

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, get_args
 
 from cluster._base.printable import printable
 from cluster._kubernetes.api.meta import name_of
 from cluster._survive.application.model import Application
+from cluster._survive.application.options import Judge
+from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes.evidence import Lead, severity
 from cluster._survive.causes.first_run import FirstRun
 from cluster._survive.causes.identity import Identity
@@ -18,8 +20,10 @@ from cluster._survive.causes.kinds.kind import Account, Category, Kind, Mend
 from cluster._survive.patches.proofs import Prover
 from cluster._survive.report.result import Finding
 from cluster._survive.trials import grounds
+from cluster._survive.trials.cells import Incident
 from cluster._survive.trials.executor import Bench
-from cluster._survive.trials.scenarios import to_yaml
+from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.judging import FAILED, log_of
 
 
 def findings_of(
@@ -100,3 +104,19 @@ def _patch_text(mend: Mend, *, names_namespace: bool) -> str:
         patches = tuple({**patch, "metadata": {"name": name_of(patch)}} for patch in patches)
     lines = [line for comment in comments for line in textwrap.wrap(printable(comment), 118)]
     return "".join(f"# {line}\n" for line in lines) + to_yaml(*patches)
+
+
+def of_judge(judge: Judge, incidents: Sequence[Incident]) -> Iterator[Finding]:
+    for fault in dict.fromkeys(incident.fault for incident in incidents):
+        own = tuple(incident for incident in incidents if incident.fault == fault)
+        sentence = f'Your judge fails under the fault "{FAULTS[fault].title}".'
+        advice = f"Its output is in {log_of(own[0].scenario)}. The findings of the same fault may be the cause."
+        id = f"{FAILED}/{fault}"
+        yield Finding(
+            *(FAILED, False, sentence, advice, own),
+            place=judge.place,
+            category="unexplained",
+            ground="seen",
+            id=id,
+            full_id=id,
+        )

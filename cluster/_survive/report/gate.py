@@ -6,10 +6,12 @@ from collections.abc import Iterator, Sequence
 
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._survive.application.options import Options
+from cluster._survive.causes.evidence import exceeds
 from cluster._survive.causes.kinds.removals import ServiceIsGone
 from cluster._survive.report.baseline import Baseline, Earlier
 from cluster._survive.report.entrances import STATED
-from cluster._survive.report.result import Change, Finding, Gate, Incident, Stale, Standing, Survival, Threat
+from cluster._survive.report.result import Change, Finding, Gate, Stale, Standing, Survival, Threat
+from cluster._survive.trials.cells import Incident
 from cluster._survive.trials.harm import Harm
 
 _NEARLY = 0.8
@@ -62,7 +64,7 @@ class _Judgement:
 
     def _standing(self, finding: Finding) -> Standing:
         if accepted := self._options.acceptance_of(finding.spellings):
-            beyond = next((each for each in _visible(finding) if accepted.is_exceeded_by(each.harm)), None)
+            beyond = next((each for each in _visible(finding) if exceeds(each.harm, accepted)), None)
             if beyond:
                 return Standing("worse", fails=True, incident=beyond, accepted=accepted)
             return Standing("accepted", accepted=accepted)

@@ -10,7 +10,8 @@ from cluster._survive.causes.evidence import severity
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Category
 from cluster._survive.phrases import listed
-from cluster._survive.report.result import Cell, Finding, Role, Standing, Survival, Threat
+from cluster._survive.report.result import Finding, Role, Standing, Survival, Threat
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.harm import Harm
 from cluster._survive.trials.observation import JUDGE
 

@@ -12,8 +12,9 @@ from cluster._experiments.report import code_spans
 from cluster._survive.phrases import listed
 from cluster._survive.report import gate_wording, groups, wording
 from cluster._survive.report.groups import Group
-from cluster._survive.report.result import Cell, Survival
+from cluster._survive.report.result import Survival
 from cluster._survive.report.wording import HEADINGS, Naming
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.faults import FAULTS
 
 _GAP = "   "

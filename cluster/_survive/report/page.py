@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from cluster._base.printable import printable
 from cluster._experiments.report import templates
 from cluster._survive.report import gate_wording, groups, layout, service_map, wording
-from cluster._survive.report.result import Cell, Finding, Survival
+from cluster._survive.report.result import Finding, Survival
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.strips import Strip
 

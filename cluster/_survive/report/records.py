@@ -8,19 +8,10 @@ from xml.etree import ElementTree
 
 from cluster._base.formats import FIELD
 from cluster._base.printable import printable
+from cluster._survive.causes.evidence import Proof
 from cluster._survive.report import gate_wording, wording
-from cluster._survive.report.result import (
-    Cell,
-    Diff,
-    Finding,
-    Gate,
-    Incident,
-    Proof,
-    Role,
-    Standing,
-    Survival,
-    Threat,
-)
+from cluster._survive.report.result import Diff, Finding, Gate, Role, Standing, Survival, Threat
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
 

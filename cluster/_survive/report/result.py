@@ -9,64 +9,12 @@ from typing import Literal, NamedTuple
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._survive.application.options import Accepted
+from cluster._survive.causes.evidence import Proof
 from cluster._survive.causes.identity import Identity
 from cluster._survive.causes.kinds.kind import Category
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.grounds import CALLS, ENTRANCES, Assumption, Ground
 from cluster._survive.trials.harm import Harm
-from cluster._survive.trials.strips import Strip
-
-
-@dataclass(frozen=True, slots=True)
-class Cell:
-    """The worst that one fault did to one Service. Without a `harm`, the fault did not concern the Service, or else
-    `problem` says why its run showed nothing. `ground` says how the harm is known, and `assumes` has the keys of the
-    assumptions that could change it."""
-
-    harm: Harm | None = None
-    problem: str = ""
-    ground: Ground | None = None
-    assumes: tuple[str, ...] = ()
-    strip: Strip | None = field(default=None, repr=False)
-    mended: Harm | None = None
-    """What the fault did with all patches, if it was run again."""
-    mended_strip: Strip | None = field(default=None, repr=False)
-
-    @property
-    def outcome(self) -> Literal["unharmed", "degraded", "down", "unknown", "not tried"]:
-        """A harm that was seen counts even if another run of the same fault has failed."""
-        if self.problem and not self.harm:
-            return "unknown"
-        return "not tried" if self.harm is None else self.harm.outcome
-
-
-@dataclass(frozen=True, slots=True)
-class Incident:
-    """One harm to one Service when `moment`. `scenario` is the name of the file that repeats it. With `behind`,
-    it showed only when these patches had mended other causes. `assumes` is as in `Cell`."""
-
-    service: str
-    fault: str
-    moment: str
-    harm: Harm
-    scenario: str
-    behind: tuple[str, ...] = ()
-    assumes: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class Proof:
-    """The fault was run again with the patch, and with the patches `beside` it. `helped` is None, and `problem` says
-    why, if that run showed nothing. `gain` says what has ceased, where the harm's figures do not show that. `rest`
-    names the causes of the harm that is left."""
-
-    helped: bool | None
-    before: Incident
-    after: Harm | None = None
-    scenario: str = ""
-    beside: tuple[str, ...] = ()
-    problem: str = ""
-    gain: str = ""
-    rest: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,9 +8,11 @@ from dataclasses import replace
 from cluster._base.printable import printable
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.code_spans import ours, with_commands
+from cluster._survive.causes.evidence import Proof
 from cluster._survive.phrases import listed
 from cluster._survive.report.groups import in_order, role_of
-from cluster._survive.report.result import Cell, Finding, Incident, Proof, Standing, Survival
+from cluster._survive.report.result import Finding, Standing, Survival
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.grounds import Ground

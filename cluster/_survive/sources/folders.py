@@ -10,7 +10,7 @@ from itertools import islice
 from pathlib import Path
 
 from cluster._entrances.admin.objects.manifests import SUFFIXES
-from cluster._survive.command.answer_folder import own_files
+from cluster._survive.sources.own_files import own_files
 
 _API_VERSION = re.compile(rb"""^[\s{-]*["']?apiVersion["']?\s*:""", re.MULTILINE)
 _PACKAGED = re.compile(r"-v?\d+\.\d+\.\d+.*\.tgz$")

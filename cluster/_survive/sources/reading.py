@@ -15,7 +15,6 @@ from cluster._entrances.admin.objects.kinds import DEFINITION
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 from cluster._survive.application.model import Manifest
-from cluster._survive.command.output_filter import OutputFilter
 from cluster._survive.phrases import listed
 from cluster._survive.refusals import refuse_all
 from cluster._survive.sources import charts, exported, kustomizations
@@ -25,6 +24,7 @@ from cluster._survive.sources.installations import Form, is_for_production
 from cluster._survive.sources.left_out import Account
 from cluster._survive.sources.left_out import InputFile as InputFile
 from cluster._survive.sources.manifest_files import Reading, read_named
+from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.sources.variants import Identity, identity_of
 
 _URL = re.compile(r"[a-z][a-z0-9+.-]*://|git@|github\.com/", re.IGNORECASE)

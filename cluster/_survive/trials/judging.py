@@ -1,14 +1,13 @@
-"""Turns the runs of the user's own command into cells and findings."""
+"""Turns the runs of the user's own command into cells."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration
 from cluster._survive.application.options import Judge
-from cluster._survive.report.result import Cell, Finding, Incident
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.harm import Harm
 from cluster._survive.trials.observation import Observation, Ruling
 
@@ -60,22 +59,6 @@ def worst(cells: Sequence[Cell]) -> Cell:
     """A failure counts before a run that showed nothing, and that before one that passed."""
     order = ("not tried", "unharmed", "unknown", "down")
     return max(cells, key=lambda cell: order.index(cell.outcome), default=Cell())
-
-
-def findings_of(judge: Judge, incidents: Sequence[Incident]) -> Iterator[Finding]:
-    for fault in dict.fromkeys(incident.fault for incident in incidents):
-        own = tuple(incident for incident in incidents if incident.fault == fault)
-        sentence = f'Your judge fails under the fault "{FAULTS[fault].title}".'
-        advice = f"Its output is in {log_of(own[0].scenario)}. The findings of the same fault may be the cause."
-        id = f"{FAILED}/{fault}"
-        yield Finding(
-            *(FAILED, False, sentence, advice, own),
-            place=judge.place,
-            category="unexplained",
-            ground="seen",
-            id=id,
-            full_id=id,
-        )
 
 
 def log_of(scenario: str) -> str:

@@ -16,13 +16,14 @@ from cluster._experiments.campaign.job import Job
 from cluster._experiments.campaign.pool import PATIENCE, WorkerPool
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.history.secret_values import PRIVATE
-from cluster._survive.command.answer_folder import AnswerFolder
-from cluster._survive.command.output_filter import OutputFilter
+from cluster._survive.application.yaml_files import to_yaml
+from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.trials import job, serialization
+from cluster._survive.trials.answer_folder import AnswerFolder
 from cluster._survive.trials.cache import Cache
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.observation import Observation
-from cluster._survive.trials.scenarios import Trial, to_yaml
+from cluster._survive.trials.scenarios import Trial
 
 _REAL_PATIENCE = 3600.0
 """Seconds after which a trial on real containers counts as hanging. One waits for at most 15 minutes at a time."""
@@ -85,7 +86,7 @@ class Workshop:
 
     def report(self, step: Step) -> None:
         if self._on_progress is not None:
-            self._on_progress(self._output.step(step))
+            self._on_progress(self._output.masked(step))
 
     def close(self) -> None:
         """Ends the trials that are under way. No cluster of theirs is left, and no fault in the user's."""

@@ -7,10 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-import yaml
-
 from cluster._base.address_plan import LOOPBACK
-from cluster._base.documents.dumper import Dumper
 from cluster._base.units import format_duration, parse_duration
 from cluster._experiments.scenario.model import COMMAND
 from cluster._survive.application.model import ADDRESS, Ref, Service, Workload, patience
@@ -46,10 +43,6 @@ class Trial:
     def address(self) -> Ref | None:
         """The dependency outside of the cluster that it aims at, if it does."""
         return next((ref for ref in self.workloads if ref.kind == ADDRESS), None)
-
-
-def to_yaml(*documents: Mapping[str, Any]) -> str:
-    return str(yaml.dump_all(documents, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=120))
 
 
 def way_name(service: Service, number: int) -> str:

@@ -11,7 +11,9 @@ import capstan
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.overview import overview_of
 from cluster._experiments.report.still_strip import MAX_LANES, strip_of
-from cluster._survive.report.result import Cell, Finding, Incident, Proof
+from cluster._survive.causes.evidence import Proof
+from cluster._survive.report.result import Finding
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.harm import Harm
 from cluster._world.interface import HostStatus
 from tests.cluster.experiments.report.test_overview import many_services

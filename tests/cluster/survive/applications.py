@@ -9,10 +9,10 @@ from cluster._kubernetes.api.kinds import KINDS
 from cluster._survive.application.intake import take_in
 from cluster._survive.application.model import Application, Manifest
 from cluster._survive.application.options import Options
+from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.command.study import study
 from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.observation import observe
-from cluster._survive.trials.scenarios import to_yaml
 
 SHIPPED = Path(__file__).resolve().parents[3] / "scenarios/survive"
 OF_PROGRAMS = ("liveness-asks-dependency", "call-without-timeout", "address-resolved-once")

@@ -21,7 +21,8 @@ from cluster._survive.report import baseline, gate_wording, layout, page, record
 from cluster._survive.report.entrances import UNCALLED, roles_of, threats_to
 from cluster._survive.report.gate import gate_for, is_worse
 from cluster._survive.report.groups import threats_by_chain
-from cluster._survive.report.result import Cell, Finding, Incident, Role, Survival
+from cluster._survive.report.result import Finding, Role, Survival
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
 from cluster._survive.trials.parts import components

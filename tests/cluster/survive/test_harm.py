@@ -14,7 +14,8 @@ from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.patches.proofs import verdict
 from cluster._survive.report import layout, wording
-from cluster._survive.report.result import Cell, Finding, Survival
+from cluster._survive.report.result import Finding, Survival
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.harm import Harm, Yardstick, measure, stretches
 from cluster._survive.trials.observation import Observation, PodLife, Request
 from cluster._survive.trials.scenarios import Trial

@@ -12,6 +12,7 @@ from cluster._survive.application.options import Options
 from cluster._survive.application.placement import HOSTNAME, ZONE
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage, stage_for
+from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.trials import scenarios
 from tests.cluster.survive.applications import (
     WITH_CLAIM,
@@ -313,7 +314,7 @@ def test_the_trial_of_a_zone_is_valid_for_a_running_cluster_that_has_zones():
     asked = dict.fromkeys(app.services, request_kinds.Question("http", 80, {"path": "/"}))
     setup = Setup(app, Stage(4, ("a", "b")), Options("proc"), asked)
     trial = scenarios.trial_of(setup, "zone", [each.ref for each in setup.workloads])
-    assert reader.read(scenarios.to_yaml(trial.document), trial.name).shape.zones == ("a", "b")
+    assert reader.read(to_yaml(trial.document), trial.name).shape.zones == ("a", "b")
 
 
 def test_a_needed_object_in_another_namespace_is_named():

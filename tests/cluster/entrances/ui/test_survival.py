@@ -6,8 +6,10 @@ import json
 import pytest
 
 from cluster._entrances.ui.runs import Runs
+from cluster._survive.causes.evidence import Proof
 from cluster._survive.report import records
-from cluster._survive.report.result import Cell, Finding, Incident, Proof, Survival
+from cluster._survive.report.result import Finding, Survival
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.harm import Harm
 
 

@@ -7,7 +7,8 @@ import pytest
 from cluster._entrances.cli import hunt_progress, hunt_survival
 from cluster._entrances.cli.main import main
 from cluster._experiments.campaign import driver
-from cluster._survive.report.result import Cell, Survival
+from cluster._survive.report.result import Survival
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.harm import Harm
 from tests.cluster.experiments.campaign.here import Here
 from tests.cluster.experiments.hunt.test_hunt import holds, hunted, violates

@@ -4,7 +4,8 @@ from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation.section import section
 from cluster._experiments.report.templates import with_code
 from cluster._survive.report import layout, page
-from cluster._survive.report.result import Cell, Survival
+from cluster._survive.report.result import Survival
+from cluster._survive.trials.cells import Cell
 
 
 def as_html(sentence):

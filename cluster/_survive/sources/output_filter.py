@@ -22,10 +22,8 @@ from cluster._experiments.history.secret_values import MASK, SecretsAndCredentia
 from cluster._experiments.report.code_spans import changed
 from cluster._survive.application import stand_ins
 from cluster._survive.application.options import Options
-from cluster._survive.report.result import Survival
 from cluster._survive.sources import kustomizations
 from cluster._survive.sources.chart_values import VALUES, known_values
-from cluster._survive.trials.executor import Step
 
 WARNING = "# This file needs the value of a Secret, a password or a token, and holds it. Do not publish it.\n"
 _PROSE = (
@@ -43,7 +41,7 @@ class OutputFilter:
 
     def __init__(self) -> None:
         self.secrets = SecretsAndCredentials(placeholder=stand_ins.VALUE)
-        self._files_with_secrets: set[str] = set()
+        self.files_with_secrets: set[str] = set()
 
     # ── learning ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -78,21 +76,14 @@ class OutputFilter:
 
     # ── masking ──────────────────────────────────────────────────────────────────────────────────────────────
 
-    def answer(self, survival: Survival) -> Survival:
-        masked: Survival = self._masked(survival)
-        return replace(masked, files_with_secrets=tuple(sorted(self._files_with_secrets)))
-
-    def step(self, step: Step) -> Step:
-        return replace(step, problem=self.secrets.in_text(step.problem))
-
     def file(self, name: str, text: str) -> str:
         """Returns what to write into a file of a study. Only a log does without the values."""
         if name.endswith(".log"):
             return self.secrets.in_text(text)
         if not self.secrets.lines_in(text):
-            self._files_with_secrets.discard(name)
+            self.files_with_secrets.discard(name)
             return text
-        self._files_with_secrets.add(name)
+        self.files_with_secrets.add(name)
         return WARNING + text
 
     def assignment(self, assignment: str) -> str:
@@ -123,18 +114,19 @@ class OutputFilter:
             return text
         return changed(text, self.secrets.in_text)
 
-    def _masked(self, value: Any, field: str = "") -> Any:
+    def masked(self, value: Any, field: str = "") -> Any:
+        """Returns an answer, a step, or a part of one, with its sentences masked."""
         if isinstance(value, str):
             return self._sentence(value) if field in _PROSE else value
         if isinstance(value, Mapping):
-            return {key: self._masked(inner, field) for key, inner in value.items()}
+            return {key: self.masked(inner, field) for key, inner in value.items()}
         if is_dataclass(value) and not isinstance(value, type):
             names = [member.name for member in fields(value)]
-            return replace(value, **{name: self._masked(getattr(value, name), name) for name in names})
+            return replace(value, **{name: self.masked(getattr(value, name), name) for name in names})
         if hasattr(value, "_fields"):
-            return value._make(map(self._masked, value, value._fields))
+            return value._make(map(self.masked, value, value._fields))
         if isinstance(value, tuple):
-            return tuple(self._masked(item, field) for item in value)
+            return tuple(self.masked(item, field) for item in value)
         return value
 
 

@@ -8,13 +8,14 @@ from pathlib import Path
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._survive.command.answer_folder import INDEX, AnswerFolder
+from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.command.request import survive
+from cluster._survive.sources.own_files import INDEX
 from cluster._survive.sources.reading import Sources
+from cluster._survive.trials.answer_folder import AnswerFolder
 from cluster._survive.trials.pool_executor import Workshop
-from cluster._survive.trials.scenarios import to_yaml
-from tests.cluster.entrances.test_survive_diff import write
 from tests.cluster.survive.applications import budget, deployment, inside, service
+from tests.cluster.survive.test_diff import write
 
 WEB = "apps/web/web.yaml"
 BASELINE = json.dumps({"format": 1, "findings": [{"patch": "web-no-disruption-budget.yaml"}]})

@@ -11,15 +11,16 @@ import yaml
 from cluster._entrances.cli.main import main
 from cluster._survive.application.intake import take_in
 from cluster._survive.command import request
-from cluster._survive.command.output_filter import WARNING, OutputFilter
 from cluster._survive.patches import hunks
 from cluster._survive.patches.editor import Editor
-from cluster._survive.report.result import Cell, Survival
+from cluster._survive.report.result import Survival
+from cluster._survive.sources.output_filter import WARNING, OutputFilter
 from cluster._survive.sources.reading import Sources
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.executor import Step
 from tests import secret_search
-from tests.cluster.entrances.test_survive_diff import guard, two, write
 from tests.cluster.survive.applications import deployment, obj, service
+from tests.cluster.survive.test_diff import guard, two, write
 from tests.kubernetes_binaries import require_kubernetes
 from tests.secret_search import encoded, has_value
 

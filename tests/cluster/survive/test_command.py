@@ -15,8 +15,9 @@ from cluster._base.config import ClusterSpec
 from cluster._entrances.cli.main import main
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.report import layout, records
-from cluster._survive.report.result import Cell, Survival
+from cluster._survive.report.result import Survival
 from cluster._survive.sources.reading import Sources
+from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.faults import FAULTS
 from tests.cluster.survive.applications import SHIPPED, deployment, service
 from tests.kubernetes_binaries import require_kubernetes
