@@ -10,9 +10,8 @@ from cluster._base.units import format_duration
 from cluster._survive.application.model import ADDRESS, Ref
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.yaml_files import to_yaml
-from cluster._survive.causes import lending
 from cluster._survive.causes.outcomes import Outcome, assess
-from cluster._survive.trials import judging, parts, scenarios, twins
+from cluster._survive.trials import judging, parts, scenarios
 from cluster._survive.trials.executor import Bench, Step
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
@@ -37,21 +36,11 @@ class Explorer:
         self._planned = runs
 
     def explore(self, setup: Setup, aims: Aims, suffix: str = "") -> list[Outcome]:
-        """Returns what each fault did to each of its workloads. Of twins in the simulator, one is struck for all."""
-        alone = {ref for group in parts.components(setup.application) if len(group) == 1 for ref in group}
-        spared = {fault: twins.represented(setup, refs, alone) for fault, refs in aims.items()}
-        outcomes = self._strike(setup, {fault: _without(aims[fault], spared[fault]) for fault in aims}, suffix)
-        # What has stalled or failed has an Event that names its pods, so that cannot stand for another workload.
-        odd = [each for each in outcomes if each.problem or each.blockers]
-        again = {}
-        for fault, represented in spared.items():
-            unfit = {ref for each in odd if each.trial.fault == fault for ref in (*each.struck, *each.blockers)}
-            again[fault] = [twin for twin, struck in represented.items() if struck in unfit]
-        outcomes += self._strike(setup, again, suffix)
+        """Returns what each fault did to each of its workloads."""
+        outcomes = self._strike(setup, aims, suffix)
         outcomes.sort(key=lambda outcome: (list(FAULTS).index(outcome.trial.fault), outcome.trial.name))
         self.notes |= dict.fromkeys(note for outcome in outcomes for note in outcome.notes)
-        unstruck = {fault: _without(spared[fault], again[fault]) for fault in aims}
-        return [*outcomes, *lending.lent(setup, outcomes, unstruck)]
+        return outcomes
 
     def _strike(self, setup: Setup, aims: Aims, suffix: str) -> list[Outcome]:
         """Where a pod runs is known only afterwards, so a fault on nodes may need a further round for the workloads

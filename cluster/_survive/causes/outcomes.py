@@ -26,8 +26,7 @@ class Outcome:
     """A trial with its harms and their causes, by Service. With a `problem`, `harms` only names those concerned.
 
     `blockers` has the causes for each workload that kept the fault from ending, and `events` the Event that says why.
-    `unsteady` are the workloads that did not start. An outcome that `is_lent` repeats what a twin has suffered.
-    `judged` is what the user's own command has said."""
+    `unsteady` are the workloads that did not start. `judged` is what the user's own command has said."""
 
     trial: Trial
     struck: set[Ref]
@@ -37,7 +36,6 @@ class Outcome:
     blockers: Mapping[Ref, Sequence[Cause]] = field(default_factory=dict)
     events: Mapping[Ref, str] = field(default_factory=dict)
     unsteady: frozenset[Ref] = frozenset()
-    is_lent: bool = False
     strips: Mapping[Ref, Strip | None] = field(default_factory=dict)
     judged: Cell = Cell()
     judge_output: Sequence[str] = ()

@@ -23,7 +23,7 @@ from cluster._survive.report import entrances, findings
 from cluster._survive.report.baseline import Baseline
 from cluster._survive.report.gate import gate_for
 from cluster._survive.report.result import Diff, Finding, Survival
-from cluster._survive.trials import grounds, judging, neighbours, twins
+from cluster._survive.trials import grounds, judging, neighbours
 from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.executor import Bench
 from cluster._survive.trials.faults import FAULTS
@@ -184,7 +184,7 @@ def _obstacle(first: FirstRun, name: str) -> str:
 
 def _keep_scenarios(explorer: Explorer, setup: Setup, outcomes: Sequence[Outcome]) -> None:
     for outcome in outcomes:
-        if (outcome.causes or outcome.blockers) and not outcome.is_lent:
+        if outcome.causes or outcome.blockers:
             harms = {ref: outcome.harms[ref] for ref in outcome.causes}
             explorer.keep(setup, outcome.trial, harms, awaits_drain=bool(outcome.blockers))
 
@@ -203,8 +203,7 @@ def _cell(setup: Setup, fault: str, service: Ref, outcomes: Sequence[Outcome], l
     judged = [outcome for outcome in own if not outcome.problem]
     if not judged:
         return Cell(None, problem)
-    # In a tie, what a twin has lent comes last, and wins.
-    shown = max(reversed(judged), key=lambda outcome: outcome.harms[service].weight)
+    shown = max(judged, key=lambda outcome: outcome.harms[service].weight)
     worst = replace(shown.harms[service], blocks=max(outcome.harms[service].blocks for outcome in judged))
     assumes = list(grounds.assumed_by_harm(setup, fault, service, worst))
     for outcome in own:
@@ -253,10 +252,6 @@ def _notes(setup: Setup, workloads: Mapping[str, str]) -> list[str]:
     notes = [f"Not struck, because {why}: {listed(titles)}." for why, titles in by_reason.items()]
     if any(map(setup.has_keeping_clients, map(setup.application.services.__getitem__, setup.questions))):
         notes.append("While pods were replaced, clients that keep their connections ran beside the others.")
-    if twins.twins_in(setup):
-        notes.append(
-            "Of Services whose pods are set up alike, one was struck for all, or else the worst result counts."
-        )
     if grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
         nodes, zones = setup.stage.workers, len(setup.stage.zones)
         notes.append(

@@ -249,14 +249,14 @@ class Prover:
     def _keep_guard(self, mended: Setup, trial: Trial, outcomes: Sequence[Outcome]) -> str:
         """Keeps a scenario that guards what the patches have reached: that no request fails, or else that no Service
         is down."""
-        measured = next(outcome for outcome in outcomes if outcome.trial is trial and not outcome.is_lent)
+        measured = next(outcome for outcome in outcomes if outcome.trial is trial)
         harms = measured.harms.items()
         guarded = {ref: Harm() if harm and not harm.is_of_kept else Harm("degraded") for ref, harm in harms}
         return self._explorer.keep(mended, trial, guarded, awaits_drain=True)
 
     def _uncover(self, mended: Setup, outcomes: Sequence[Outcome]) -> list[Lead]:
         """Adds the flaws that only the patched application shows. Returns those that have a patch."""
-        by_file = {scenario_file(outcome.trial): outcome for outcome in outcomes if not outcome.is_lent}
+        by_file = {scenario_file(outcome.trial): outcome for outcome in outcomes}
         found = []
         # A fault that was run only as a guard is none that the user has asked about.
         wanted = [outcome for outcome in outcomes if outcome.trial.fault in self._tried]
