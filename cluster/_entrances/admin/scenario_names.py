@@ -29,7 +29,7 @@ _CONFIGURING = ("command", "args", "env", "envFrom", "volumeMounts")
 def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) -> RunEnvironment:
     """Returns the environment with kube-dns set up as by `up`, if a pod or a client could look up a name."""
     shape, spec = scenario.shape, cluster_spec(scenario, environment)
-    manifests = (all_objects(shape), [step.args for step in walk_steps(scenario.timeline)])
+    manifests = (all_objects(shape), [step.args for step in walk_steps(scenario.entries)])
     wanted = shape.dns
     if wanted is None:
         has_programs = bool(shape.charts) or any(each.client or each.type == COMMAND for each in scenario.workloads)

@@ -63,7 +63,7 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
     if joined is not None:
         check_pod_network_fits(scenario.shape.pod_network, joined, scenario.place)
         _check_fits(scenario, joined)
-    for step in scenario.timeline:
+    for step in scenario.entries:
         _check_step(step, scenario, world, joined is not None)
 
 

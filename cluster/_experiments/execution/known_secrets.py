@@ -23,7 +23,7 @@ _NOT_OF_HELM = "type!=helm.sh/release.v1"
 
 def of_scenario(scenario: Scenario) -> Secrets:
     """Returns the Secrets of a scenario, with those of the manifests that it only names."""
-    shape, steps = scenario.shape, list(walk_steps(scenario.timeline))
+    shape, steps = scenario.shape, list(walk_steps(scenario.entries))
     asked = [*scenario.steady.conditions]
     for step in steps:
         asked += [part for part in (step.when, step.until, step.args.get("condition")) if isinstance(part, Condition)]

@@ -63,16 +63,17 @@ class Runner:
         self.world = world
         self.scenario = scenario
         self._began = world.time()
-        self.secrets = secrets = known_secrets.of_scenario(scenario)
-        self.log = RunLog(lambda: world.time() - self._began, lambda at, line: on_progress(at, secrets.in_text(line)))
+        self.secrets = known_secrets.of_scenario(scenario)
+        self.log = RunLog(
+            lambda: world.time() - self._began, lambda at, line: on_progress(at, self.secrets.in_text(line))
+        )
         self.context = RunContext(world, scenario, spec, environment, seed, self.log)
         self.context.deadline = self._began + _estimated_duration(scenario) + MARGIN
         self._observer = Observer(self.context)
         self.workloads = WorkloadRunner(self.context, self._observer)
         self._timeline = Timeline(self.context, self._observer)
-        self._timeline.before_first_fault = self.workloads.await_first_answers
-        if not scenario.disabled:  # a control run has to reach its faults, also after an await has failed
-            self._timeline.abort = self.workloads.abort
+        self.at_checkpoint: Callable[[], None] = lambda: None
+        """It is called after the steady state and after each entry of the warm-up, and may call `continue_as`."""
         self._machines: dict[Address, str] = {}
         self._complete = False
         self._before_states: Run | None = None
@@ -90,11 +91,12 @@ class Runner:
         try:
             await self._boot()
             await self._wait_steady()
+            await self._warm_up()
             if self.scenario.disabled:
                 await disable_mechanisms(self.context)
             await self.workloads.start()
             self.log.start_phase("timeline")
-            await self.workloads.unless_aborted(self._timeline.run())
+            await self._run_timeline()
         except (StatusError, TimeoutError) as error:
             self.log.fail(str(error), error.reason if isinstance(error, StatusError) else "a wait timed out")
         except BaseException as error:
@@ -108,6 +110,30 @@ class Runner:
         await self._end()
         if self._complete and self.context.recordings:
             await self._try_states()
+
+    def continue_as(self, scenario: Scenario) -> None:
+        """Goes on with another scenario, whose run would have been the same up to this checkpoint."""
+        self.scenario = scenario
+        self.secrets = known_secrets.of_scenario(scenario)
+        for context in self.context.clusters():
+            context.scenario = replace(scenario, shape=context.scenario.shape)
+            context.deadline = self._began + _estimated_duration(scenario) + MARGIN
+        self.workloads = WorkloadRunner(self.context, self._observer)
+        cluster_setup.check_supported(scenario, self.context.environment.name, self.context.environment.spec)
+
+    async def _warm_up(self) -> None:
+        number = 0
+        while number < len(self.scenario.warm_up):  # each checkpoint may bring another scenario
+            await self._timeline.warm_up(number)
+            self.at_checkpoint()
+            number += 1
+
+    async def _run_timeline(self) -> None:
+        self._timeline.plan(self.scenario.timeline)
+        self._timeline.before_first_fault = self.workloads.await_first_answers
+        if not self.scenario.disabled:  # a control run has to reach its faults, also after an await has failed
+            self._timeline.abort = self.workloads.abort
+        await self.workloads.unless_aborted(self._timeline.run())
 
     async def _try_states(self) -> None:
         """The run is built first, so that its time and its journal end before the pods recover again and again."""
@@ -155,7 +181,9 @@ class Runner:
         for condition in self.scenario.steady.conditions:
             if (outcome := await self._steady("steady", condition, end - loop.time())) != "ok":
                 seen = condition.text + self._timeline.conditions.remark(condition, outcome)
+                self.at_checkpoint()  # so that the runs that share this beginning need not each wait in vain
                 raise TimeoutError(f"the steady state was not reached within {within:g} s: {seen}")
+        self.at_checkpoint()
 
     async def _steady(self, role: Role, condition: Condition, within: float) -> str:
         label = "steady state" if role == "steady" else "steady state again"
@@ -385,16 +413,21 @@ def _simulate(
         runner = Runner(world, scenario, seed, environment, on_progress)
         world.network.tap = environment.tap
         world.spill_more = runner.spill
-        try:
-            world.run(runner.run())
-        except UsageError:
-            raise
-        except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
-            runner.log.fail_by(error, overrule=True)
-        finally:
-            runner.workloads.close_generators()
+        run_to_end(world, runner)
         run = runner.without_operations(world.network.records, world.network.rules.counts(), world.digest())
         return run, runner.log.recorder.history_for_later(), runner.secrets
+
+
+def run_to_end(world: SimWorld, runner: Runner) -> None:
+    """Records an error or an interruption as the run's problem. Only a UsageError is raised."""
+    try:
+        world.run(runner.run())
+    except UsageError:
+        raise
+    except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
+        runner.log.fail_by(error, overrule=True)
+    finally:
+        runner.workloads.close_generators()
 
 
 def _relative(record: Record, began: float) -> Record:
@@ -414,4 +447,4 @@ def _estimated_duration(scenario: Scenario) -> float:
         return seconds
 
     steady, start = scenario.steady, 60.0 + sum(each.within for each in scenario.shape.charts)
-    return start + steady.within + steady.after + scenario.settle + scenario.seconds + total(scenario.timeline)
+    return start + steady.within + steady.after + scenario.settle + scenario.seconds + total(scenario.entries)

@@ -63,26 +63,42 @@ class Timeline:
         """Ends the timeline of a run that could not start. It is None from the first fault on."""
         self._drawn: dict[str, Drawn] = {}
         """The targets that each entry drew when it last acted, by the entry's path."""
-        outer = (step for step in walk_steps(context.scenario.timeline) if step.may_miss)
+        self.plan(context.scenario.timeline)
+
+    def plan(self, steps: Sequence[Step]) -> None:
+        """Prepares for the entries that are carried out next."""
+        outer = (step for step in walk_steps(steps) if step.may_miss)
         self._may_miss = {id(step) for step in walk_steps(outer)}
-        self._changes = [
-            c for c in _conditions(context.scenario.timeline) if c.predicate in ("changed", "changed hands")
-        ]
-        awaits = (step for step in walk_steps(context.scenario.timeline) if step.action == "await")
-        self._awaits = AwaitTracker(observer, (step.args["condition"] for step in awaits if not _expects_never(step)))
+        self._changes = [c for c in _conditions(steps) if c.predicate in ("changed", "changed hands")]
+        awaits = (step for step in walk_steps(steps) if step.action == "await")
+        self._awaits = AwaitTracker(
+            self.observer, (step.args["condition"] for step in awaits if not _expects_never(step))
+        )
 
     async def run(self) -> None:
         """Carry out all entries. Returns when the last has ended, and not before the scenario's `seconds` are over. An
         action that fails is logged with its error, and the timeline goes on."""
         loop = asyncio.get_running_loop()
         self._began = loop.time()
-        await self.conditions.record_baseline(self._changes)
-        await self._run_sequence(self.context.scenario.timeline, "")
-        while self._tasks:
-            await asyncio.wait(self._tasks)
+        await self._run_all(self.context.scenario.timeline, "")
         left = self._began + self.context.scenario.seconds - loop.time()
         if left > 0:
             await asyncio.sleep(left)
+
+    async def warm_up(self, number: int) -> None:
+        """Carries out one entry of the warm-up. Raises TimeoutError if an `await` in it has failed."""
+        steps, logged = self.context.scenario.warm_up[number : number + 1], len(self._log.timeline_events)
+        self.plan(steps)
+        await self._run_all(steps, f"/warm-up/{number}")
+        for event in self._log.timeline_events[logged:]:
+            if event.outcome == "violated":
+                raise TimeoutError(f"the warm-up failed: {event.text}")
+
+    async def _run_all(self, steps: Sequence[Step], path: str) -> None:
+        await self.conditions.record_baseline(self._changes)
+        await self._run_sequence(steps, path)
+        while self._tasks:
+            await asyncio.wait(self._tasks)
 
     # ── when ─────────────────────────────────────────────────────────────────────────────────────────────────
 

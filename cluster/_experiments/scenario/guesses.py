@@ -31,7 +31,7 @@ def guess_notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
     initial = {name: each.objects for name, each in (scenario.shape.members or {}).items()}
     initial[""] = scenario.shape.objects
     steps = [Step(scenario.place, "apply", {"object": given}, cluster=name) for name, given in initial.items()]
-    for step in (*steps, *walk_steps(scenario.timeline)):
+    for step in (*steps, *walk_steps(scenario.entries)):
         for obj in _written(step, objects.setdefault(step.cluster, {})):
             sentences: list[str] = []
             with suppress(*_MALFORMED):

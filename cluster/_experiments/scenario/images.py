@@ -14,7 +14,7 @@ _CONTAINERS = ("containers", "initContainers", "ephemeralContainers")
 
 def named_images(scenario: Scenario) -> list[str]:
     """Returns each image once, in the order of the file."""
-    return list(dict.fromkeys((*_of_containers(all_objects(scenario.shape)), *_of_steps(scenario.timeline))))
+    return list(dict.fromkeys((*_of_containers(all_objects(scenario.shape)), *_of_steps(scenario.entries))))
 
 
 def required_images(scenario: Scenario) -> list[str]:

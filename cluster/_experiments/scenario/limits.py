@@ -34,7 +34,7 @@ ROWS = (
 def check_totals(scenario: Scenario, reading: ParseContext) -> None:
     """Adds a problem at the entry or workload with which a total passes its limit."""
     parts = {id(step): part for step, part in reading.steps}
-    counted = list(_repetitions(scenario.timeline, scenario.seconds, 1.0))
+    counted = list(_repetitions(scenario.entries, scenario.seconds, 1.0))
     for what, most, each in (
         ("actions", MAX_ACTIONS, lambda step: 1),
         ("new members", MAX_MEMBERS, _new_members),

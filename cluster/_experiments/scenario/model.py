@@ -324,3 +324,9 @@ class Scenario:
     disabled: tuple[str, ...] = ()
     """The mechanisms that are switched off when the timeline begins. They are no faults, so they excuse nothing."""
     controls: tuple[Variant, ...] = ()
+    warm_up: tuple[Step, ...] = ()
+    """Entries without faults, which run between the steady state and the start of the clients."""
+
+    @property
+    def entries(self) -> tuple[Step, ...]:
+        return (*self.warm_up, *self.timeline)

@@ -52,7 +52,7 @@ from cluster._experiments.scenario.upstream import check_options, check_replace
 from cluster._experiments.scenario.yaml_source import FileError, YamlPart, suggest
 from cluster._kubernetes.api.formats import label_value
 
-__all__ = ["FileError", "entry", "read"]
+__all__ = ["FileError", "entry", "of_data", "read"]
 
 
 def read(
@@ -79,11 +79,19 @@ def read(
     return replace(scenario, text=writer.dump(scenario))
 
 
+def of_data(document: Mapping[str, Any], place: str, known: CheckSchemas | None = None) -> Scenario:
+    """Returns what `read` would for this document as YAML, but without a text or lines."""
+    return _read_part(yaml_source.of_data(document, place), ParseContext(place, None, known), ())
+
+
 def _read(
     text: str, place: str, folder: str | Path | None, known: CheckSchemas | None, addons: tuple[str, ...]
 ) -> Scenario:
     reading = ParseContext(place, None if folder is None else Path(folder), known)
-    part = yaml_source.compose(text, place)
+    return replace(_read_part(yaml_source.compose(text, place), reading, addons), text=text)
+
+
+def _read_part(part: YamlPart, reading: ParseContext, addons: tuple[str, ...]) -> Scenario:
     if not part.is_mapping:
         raise UsageError(
             f"{part.describe_type()} where a scenario is meant", place=part.place, remedy="begin with `capstan: 1`"
@@ -105,7 +113,7 @@ def _read(
         scenario = replace(scenario, controls=variants.read(given["controls"], scenario, reading))
     semantics.validate_scenario(scenario, part, reading)
     reading.problems.raise_if_any()
-    return replace(scenario, text=text)
+    return scenario
 
 
 def entry(text: str, shape: ClusterShape, place: str = "entry") -> Scenario:
@@ -173,6 +181,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         ),
         steady=_steady(given["steadyState"], reading) if "steadyState" in given else SteadyState(),
         timeline=steps,
+        warm_up=timeline.steps(given["warmUp"], reading) if "warmUp" in given else (),
         seconds=seconds,
         settle=plain.get("settle", TOP["settle"].default),
         checks=_checks(given["checks"], reading) if "checks" in given else (),

@@ -35,6 +35,7 @@ TOP: Mapping[str, FieldSpec] = {
     "steadyState": FieldSpec(
         "conditions", "conditions that hold before the timeline begins, and again after healing", ()
     ),
+    "warmUp": FieldSpec("steps", "waits and changes of objects after the steady state, before the clients start", ()),
     "timeline": FieldSpec("steps", "actions, in order", ()),
     "nemesis": FieldSpec("nemesis", "faults that each seed draws anew, beside the timeline: `all`, or a mapping"),
     "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),

@@ -57,13 +57,14 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
     _clusters(scenario, reading)
     names = [workload.name or workload.type for workload in scenario.workloads]
     for condition, where in reading.conditions:
-        if condition.subject == "operations" and where.path.startswith("steadyState"):
+        if condition.subject == "operations" and where.path.startswith(("steadyState", "warmUp")):
             text = f"{condition.text!r} before there are operations: the workload begins with the timeline"
             reading.problems.add(where, text, "an `await` at the timeline's start")
         elif condition.subject == "operations" and condition.name and condition.name not in names:
             remedy = suggest(condition.name, names) if names else "a workload"
             reading.problems.add(where, f"there is no workload {condition.name!r}", remedy)
     _steady_references(scenario, reading)
+    _warm_up(reading)
     _own_checks(scenario, reading)
     _checks(scenario, given.get("checks", part), reading)
     parts = {where.place: where for _, where in (*reading.workloads, *reading.steps, *reading.checks)}
@@ -76,6 +77,18 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
             if condition.subject in CLUSTER_ONLY:
                 text = f"{condition.subject} in a cluster of the store alone"
                 reading.problems.add(where, text, "cluster.only: cluster")
+
+
+def _warm_up(reading: ParseContext) -> None:
+    for step, where in reading.steps:
+        if not where.path.startswith("warmUp"):
+            continue
+        if ACTIONS[step.action].is_fault:
+            reading.problems.add(where, f"{step.action} is a fault", "move it into `timeline`")
+        elif step.at is not None:
+            reading.problems.add(where, "`at` counts from the start of the timeline", "use `after`")
+        elif step.every and not (step.repeat or step.until):
+            reading.problems.add(where, "it would never end", "add `repeat` or `until`")
 
 
 def _steady_references(scenario: Scenario, reading: ParseContext) -> None:
@@ -121,7 +134,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     """Those of its worlds in which all its workloads and actions can run."""
     needs = [WORKLOADS[workload.type].worlds for workload in scenario.workloads]
     needs += [("proc",) for workload in scenario.workloads if workload.client]
-    needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
+    needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.entries)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
     needs += [("proc",)] if scenario.real_images or scenario.shape.charts or programs_of(scenario.shape) else []
     needs += [("proc",) for _ in queries(scenario)]
@@ -205,7 +218,7 @@ def queries(scenario: Scenario) -> list[str]:
     """Returns the places at which a target or condition runs a command in pods."""
     parts: list[tuple[str, object]] = [(each.place or scenario.place, each) for each in scenario.steady.conditions]
     parts += [(workload.place, workload.at) for workload in scenario.workloads]
-    parts += [(step.place, (step.when, step.until, *step.args.values())) for step in walk_steps(scenario.timeline)]
+    parts += [(step.place, (step.when, step.until, *step.args.values())) for step in walk_steps(scenario.entries)]
     return [place for place, value in parts if _runs_a_command(value)]
 
 

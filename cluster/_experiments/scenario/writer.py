@@ -83,6 +83,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["workloads"] = [_workload(w) for w in scenario.workloads]
     if scenario.steady.conditions:
         result["steadyState"] = _fields(STEADY, {name: getattr(scenario.steady, name) for name in STEADY})
+    if scenario.warm_up:
+        result["warmUp"] = [step_to_dict(s) for s in scenario.warm_up]
     if scenario.timeline:
         result["timeline"] = [step_to_dict(s) for s in scenario.timeline]
     result["duration"] = format_duration(scenario.seconds)

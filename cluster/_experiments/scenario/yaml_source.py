@@ -7,6 +7,7 @@ field says otherwise); `YamlPart.data` is for what is data, such as API objects.
 from __future__ import annotations
 
 import difflib
+import json
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -15,7 +16,7 @@ from typing import Any
 import yaml
 
 from cluster._base.documents import reader as documents
-from cluster._base.documents.composer import Rules
+from cluster._base.documents.composer import TAG, TAGS, Rules
 from cluster._base.documents.encoding import lookalike
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, program
@@ -163,6 +164,20 @@ def compose(text: str, file: str) -> YamlPart:
     if len(parts) > 1:
         raise UsageError("a second document", place=parts[1].place, remedy="a scenario is one document: remove the ---")
     return parts[0]
+
+
+def of_data(data: Any, file: str) -> YamlPart:
+    """Returns plain data as if it stood in the first line of a file."""
+    mark = yaml.Mark(file, 0, 0, 0, None, 0)
+
+    def node(value: Any) -> yaml.Node:
+        if isinstance(value, dict):
+            return yaml.MappingNode(f"{TAG}map", [(node(key), node(item)) for key, item in value.items()], mark)
+        if isinstance(value, list | tuple):
+            return yaml.SequenceNode(f"{TAG}seq", list(map(node, value)), mark)
+        return yaml.ScalarNode(TAGS[type(value)], value if isinstance(value, str) else json.dumps(value), mark)
+
+    return YamlPart(node(data), file, 1)
 
 
 def compose_all(text: str, file: str) -> list[YamlPart]:

@@ -150,6 +150,8 @@ class SimNetwork:
         """The number of records in `_recent` that are in the digest."""
         self.housekeeping: Callable[[], None] = lambda: None
         """It is called now and then, while no host has its turn."""
+        self.is_forkable = False
+        """The journal then stays in memory, since forks would share its file, and is digested only on demand."""
         self.tap: Callable[[Record, bytes], None] | None = None
         """It gets the record and the packed body of each message that is sent."""
         loop.carry = self._arrive
@@ -249,7 +251,7 @@ class SimNetwork:
         self.delivered = delivered = self.delivered + 1
         src = wire.src
         self.record((self.loop.now, lamport, host.name, boot.number, _DELIVER, kind, src, src_boot, id))
-        if not delivered & EVERY:
+        if not delivered & EVERY and not self.is_forkable:
             self._flush()
             self._digested -= self.records.spill(self._digested)
             self.housekeeping()

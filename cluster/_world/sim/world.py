@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+from asyncio import _enter_task, _leave_task, _register_task, _set_running_loop
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextvars import Context, copy_context
 from dataclasses import replace
@@ -101,6 +102,20 @@ class SimWorld:
             if collecting:
                 gc.enable()
         return result
+
+    def outside_loop(self, function: Callable[[], T]) -> T:
+        """Calls a function that may fork, from a task. A child process forgets asyncio's loop and tasks."""
+        current, tasks = asyncio.current_task(), asyncio.all_tasks()
+        assert current is not None
+        _leave_task(self.loop, current)
+        _set_running_loop(None)
+        try:
+            return function()
+        finally:
+            _set_running_loop(self.loop)
+            _enter_task(self.loop, current)
+            for task in tasks - asyncio.all_tasks():
+                _register_task(task)
 
     def close(self) -> None:
         for host in self.network.hosts.values():
@@ -318,6 +333,8 @@ class SimWorld:
         return make_host(self.network, host, boot, rng, _mark=mark)
 
     def _is_long(self) -> bool:
+        if self.network.is_forkable:
+            return False
         return self.time() >= _LONG_RUN or len(self.network.records) > JOURNAL_SPOOLING.in_memory
 
     def _save_memory(self) -> None:

@@ -39,6 +39,8 @@ def experiment(
     for what cannot be expressed; with a list for `omitted` it is left out, and its reason put there."""
     if scenario.disabled and omitted is None:
         raise UsageError("an experiment cannot switch mechanisms off", place=scenario.place, remedy="remove `disabled`")
+    if scenario.warm_up and omitted is None:
+        raise UsageError("an experiment has no warm-up", place=scenario.place, remedy="move `warmUp` into `timeline`")
     if scenario.nemesis is not None:
         remedy = "convert the plan of one seed, which `scenario show FILE --seed N` prints"
         raise UsageError("an experiment cannot draw its faults", place=scenario.nemesis.places[""], remedy=remedy)
