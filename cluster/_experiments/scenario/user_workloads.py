@@ -103,13 +103,25 @@ class Workload:
         return [f"{self.ref.name}-{first + number}" for number in range(self.replicas)]
 
     @property
+    def strategy(self) -> Object:
+        return dict_or_empty(self.spec.get("strategy") or self.spec.get("updateStrategy"))
+
+    @property
+    def surges(self) -> bool:
+        """Whether it is a Deployment whose rollouts may start a new pod before an old one has gone."""
+        if self.ref.kind != "Deployment" or self.strategy.get("type") == "Recreate":
+            return False
+        surge = _stated(dict_or_empty(self.strategy.get("rollingUpdate")), "maxSurge", "25%")
+        return views.int_or_percent(surge, self.replicas, round_up=True) > 0
+
+    @property
     def down_in_rollout(self) -> int | None:
         """The number of pods that a rollout of a Deployment or a StatefulSet takes down at once.
 
         It is None for other kinds, and if a new template starts no rollout."""
         if self.ref.kind not in ("Deployment", "StatefulSet") or self.spec.get("paused"):
             return None
-        strategy = dict_or_empty(self.spec.get("strategy") or self.spec.get("updateStrategy"))
+        strategy = self.strategy
         if strategy.get("type") == "OnDelete":
             return None
         if strategy.get("type") == "Recreate":
@@ -125,10 +137,12 @@ class Workload:
             most = views.int_or_percent(_stated(rolling, "maxUnavailable", 1), self.replicas, round_up=False)
             return max(1, most)
         most = views.int_or_percent(_stated(rolling, "maxUnavailable", "25%"), self.replicas, round_up=False)
-        surge = views.int_or_percent(_stated(rolling, "maxSurge", "25%"), self.replicas, round_up=True)
-        if surge == 0:
-            return max(1, most)
-        return most
+        return most if self.surges else max(1, most)
+
+    def grace_period(self, probe: Object | None = None) -> int:
+        """Returns the seconds that a container has to end, after a deletion or after this probe has failed."""
+        name = "terminationGracePeriodSeconds"
+        return int((probe or {}).get(name, self.pod[name]))
 
     def probes(self, kind: str) -> list[Object]:
         """Returns the probes of one kind, such as "readinessProbe", of all its containers."""

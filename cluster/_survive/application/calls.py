@@ -5,31 +5,24 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from cluster._kubernetes.api.meta import Object, dict_or_empty
-from cluster._survive.application import stand_ins
 from cluster._survive.application.model import Application, Ref, Workload
 
 _HOST = re.compile(r"(?P<lead>//|@)?(?<![\w.-])(?P<host>[a-z0-9][a-z0-9.-]{0,252})(?![\w.-])(?P<port>:(\d|\$))?")
-_SETTING = re.compile(r"""^[\s"'-]*(?P<key>[\w.-]{1,80})["']?\s*[=:]\s*["']?(?P<value>[a-z0-9.,-]+)["',]*\s*$""", re.M)
+_SETTING = re.compile(r"""^[ \t"'-]*(?P<key>[\w.-]{1,80})["']?\s*[=:]\s*["']?(?P<value>[a-z0-9.,-]+)["',]*\s*$""", re.M)
 _NAMES_A_HOST = re.compile(r"host|addr|url|uri|server|endpoint|broker|upstream|backend|(service|svc)s?$", re.I)
 _OF_THE_KUBELET = re.compile(r"\b([A-Z][A-Z0-9_]{0,62})_SERVICE_HOST\b")
-_LONGEST = 1 << 18
-"""Characters of one setting that are read. A longer one is data, such as a dashboard."""
 
 
 def named_services(application: Application, workload: Workload) -> list[Ref]:
-    """Returns the Services of other workloads that its variables, arguments and ConfigMaps name as a host."""
+    """Returns the Services of other workloads that its settings name as a host."""
     found, services = named_hosts(application, workload), application.services
     return [ref for ref in found if ref in services and workload.ref not in services[ref].workloads]
 
 
 def named_hosts(application: Application, workload: Workload) -> list[Ref]:
     """Returns each Service that a host in its settings could mean, whether it exists or not."""
-    found: dict[Ref, None] = {}
-    for text in _settings(application, workload):
-        for host in _hosts(text[:_LONGEST]):
-            found.update(dict.fromkeys(_meant_by(host, workload.ref.namespace)))
-    return list(found)
+    hosts = _hosts(application.settings_of(workload))
+    return list(dict.fromkeys(ref for host in hosts for ref in _meant_by(host, workload.ref.namespace)))
 
 
 def _hosts(text: str) -> Iterator[str]:
@@ -49,27 +42,3 @@ def _meant_by(host: str, namespace: str) -> Iterator[Ref]:
         yield Ref("Service", namespace, labels[-1] if labels[0][-1:].isdigit() else ".".join(labels))
     if len(labels) in (2, 3):
         yield Ref("Service", labels[-1], labels[-2])
-
-
-def _settings(application: Application, workload: Workload) -> Iterator[str]:
-    for container in workload.lasting_containers:
-        words = [*(container.get("command") or ()), *(container.get("args") or ())]
-        yield from words
-        yield from (f"{flag}={value}" for flag, value in zip(words, words[1:], strict=False) if flag.startswith("-"))
-        for entry in container.get("env") or ():
-            yield f"{entry['name']}={_value_of(application, workload, entry)}"
-    for ref, keys in stand_ins.settings_read(workload):
-        if ref.kind == "ConfigMap":
-            yield from (f"{key}={value}" for key, value in _data(application, ref).items() if key in keys or not keys)
-
-
-def _value_of(application: Application, workload: Workload, variable: Object) -> object:
-    source = (variable.get("valueFrom") or {}).get("configMapKeyRef")
-    if source is None:
-        return variable.get("value", "")
-    return _data(application, Ref("ConfigMap", workload.ref.namespace, source.get("name", ""))).get(source["key"], "")
-
-
-def _data(application: Application, ref: Ref) -> Object:
-    manifest = application.manifests.get(ref)
-    return dict_or_empty(manifest.object.get("data")) if manifest else {}

@@ -22,7 +22,7 @@ from cluster._survive.application.model import (
     Application,
     Manifest,
     Ref,
-    checked,
+    scale_target,
 )
 from cluster._survive.phrases import listed
 
@@ -59,7 +59,7 @@ class _Intake:
         self._deployments = {Ref.of(obj): obj for obj in objects if obj["kind"] == "Deployment"}
         self._lent: set[Ref] = set()
         """The Deployments that only lend their template to a Rollout."""
-        self._rollouts = {Ref.of(obj)[1:] for obj in objects if _is(obj, "argoproj.io", "Rollout")}
+        self._rollouts = {Ref.of(obj) for obj in objects if _is(obj, "argoproj.io", "Rollout")}
         known = [found for manifest in manifests if (found := self._known(manifest))]
         own = [manifest for manifest in known if manifest.stands_for or Ref.of(manifest.object) not in self._lent]
         self.kept = [found for manifest in own if (found := self._cleaned(manifest))]
@@ -109,17 +109,16 @@ class _Intake:
 
     def _retargeted(self, autoscaler: Object) -> Object:
         """Returns an autoscaler that names the Deployment if it has named a Rollout."""
-        spec = dict_or_empty(autoscaler.get("spec"))
-        target = dict_or_empty(spec.get("scaleTargetRef"))
-        if target.get("kind") != "Rollout" or (Ref.of(autoscaler).namespace, target.get("name")) not in self._rollouts:
+        target = scale_target(autoscaler)
+        if target not in self._rollouts:
             return autoscaler
-        target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": target["name"]}
-        return {**autoscaler, "spec": {**spec, "scaleTargetRef": target}}
+        named = {"apiVersion": "apps/v1", "kind": "Deployment", "name": target.name}
+        return {**autoscaler, "spec": {**autoscaler["spec"], "scaleTargetRef": named}}
 
     def _cleaned(self, manifest: Manifest) -> Manifest | None:
         """Returns the manifest without placeholders and unknown fields, or None if that leaves it invalid."""
         obj = _filled_in(manifest.object)
-        if obj != manifest.object and checked(obj).errors:
+        if obj != manifest.object and replace(manifest, object=obj).checked.errors:
             self._note("Left out, because it is invalid until its ${{VARIABLES}} have values: {}.", manifest.object)
             return None
         if obj != manifest.object:
@@ -128,7 +127,8 @@ class _Intake:
         if obj["kind"] != "Secret":
             for path in unknown_fields(obj):
                 self._note(_IGNORED, obj, f"{path} of ")
-        return replace(manifest, object=drop_unknown_fields(obj))
+        obj = drop_unknown_fields(obj)
+        return manifest if obj == manifest.object else replace(manifest, object=obj)
 
 
 def _filled_in(value: Any) -> Any:

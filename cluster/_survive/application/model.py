@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
-from typing import NamedTuple
+from functools import cached_property
+from typing import NamedTuple, TypeVar
 
 from cluster._base.documents import remedies
 from cluster._base.errors import UsageError
@@ -21,9 +21,13 @@ from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of, name_of, namespace_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.api.validate import validate
+from cluster._survive.application import environment
+from cluster._survive.application.pod_timing import pre_stop_sleep as pre_stop_sleep
 from cluster._survive.refusals import refuse_all
 
+_T = TypeVar("_T")
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Pod")
+PROBES = ("readinessProbe", "livenessProbe", "startupProbe")
 BATCH_KINDS = ("Job", "CronJob")
 AUTOSCALER, BUDGET, CLAIM = "HorizontalPodAutoscaler", "PodDisruptionBudget", "PersistentVolumeClaim"
 _READ_KINDS = (
@@ -39,7 +43,7 @@ ADDRESS = "Address"
 """The kind of a Ref whose name is the HOST:PORT of a dependency outside of the cluster."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Manifest:
     """One object as the user wrote it, with its namespace. `place_of` finds a field such as "spec.replicas" in the
     user's files. If the user wrote a custom resource that resembles the object, `stands_for` is its kind.
@@ -51,6 +55,24 @@ class Manifest:
     stands_for: str = ""
     names_namespace: bool = True
     source: str = ""
+
+    @cached_property
+    def checked(self) -> Checked:
+        """The object with its defaults, and its errors, if its kind is one whose fields are read."""
+        obj = self.object
+        if obj["kind"] not in _READ_KINDS or obj["apiVersion"] != KINDS[obj["kind"]].api_version:
+            return Checked(obj, [])
+        if obj["kind"] == "Job":  # it is invalid until the server has given it a selector
+            obj = {**obj, "metadata": {**obj["metadata"], "uid": "00000000-0000-0000-0000-000000000000"}}
+            prepare_job(obj, "")
+        obj = default(obj)
+        return Checked(obj, [error for error in validate(obj) if error.reason != UNKNOWN_FIELD])
+
+    def refusals(self) -> Iterator[UsageError]:
+        """Yields the first error for which an apiserver would refuse the object."""
+        for error in self.checked.errors[:1]:
+            text = f"{self.stands_for or self.object['kind']} {name_of(self.object)}: {error}"
+            yield UsageError(text, place=self.place_of(error.path), remedy=remedies.for_refusal(error.message))
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,45 +101,49 @@ class Service:
 class Application:
     """Raises UsageError, with their places in the user's files, for all objects that Kubernetes would refuse.
 
-    `set_aside` are the objects of kinds that no run gets."""
+    `set_aside` are the objects of kinds that no run gets. The containers of `workloads` have the values of their
+    variables written out, also those from Secrets."""
 
     def __init__(self, manifests: Iterable[Manifest], set_aside: Sequence[Object] = ()) -> None:
         self.manifests: dict[Ref, Manifest] = {}
         self.set_aside = set_aside
         self._defaulted: dict[str, list[Object]] = {}
         refuse_all([error for manifest in manifests for error in self._add(manifest)])
+        self._labels = {ref: _pod_labels(ref, template) for ref, template in self.templates()}
+        self._by_label = _grouped((pair, ref) for ref, labels in self._labels.items() for pair in labels.items())
+        self._autoscalers = _grouped((scale_target(obj), obj) for obj in self.objects(AUTOSCALER))
         found = [self._workload(obj) for kind in WORKLOAD_KINDS for obj in self.objects(kind)]
-        running = [workload for workload in found if workload.replicas]
-        self.workloads = {workload.ref: replace(workload, pods=_selector(workload, found)) for workload in running}
-        self.idle = [workload for workload in found if not workload.replicas]
+        self.workloads = {each.ref: replace(each, pods=self._selector(each)) for each in found if each.replicas}
         self._has_namespaces = len({workload.ref.namespace for workload in found}) > 1
         self.services = {Ref.of(obj): self._service(obj) for obj in self.objects("Service")}
+        self._services = _grouped((ref, each.ref) for each in self.services.values() for ref in each.workloads)
+        self._budgets = _grouped((ref, each) for each in self.objects(BUDGET) for ref in self.behind(Ref.of(each)))
 
     def _add(self, manifest: Manifest) -> Iterator[UsageError]:
-        obj, ref = manifest.object, Ref.of(manifest.object)
+        ref = Ref.of(manifest.object)
         if (first := self.manifests.setdefault(ref, manifest)) is not manifest:
             text = f"{ref.kind} {ref.name} is also in {first.place_of('')}"
             yield UsageError(text, place=manifest.place_of(""), remedy="name the files of one installation only")
             return
-        obj, errors = checked(obj)
-        for error in errors[:1]:
-            text = f"{manifest.stands_for or ref.kind} {ref.name}: {error}"
-            yield UsageError(text, place=manifest.place_of(error.path), remedy=remedies.for_refusal(error.message))
-        self._defaulted.setdefault(ref.kind, []).append(obj)
+        yield from manifest.refusals()
+        self._defaulted.setdefault(ref.kind, []).append(manifest.checked.object)
 
     def objects(self, kind: str, namespace: str | None = None) -> list[Object]:
         """Returns the objects of one kind, with their defaults if this module reads that kind."""
         return [obj for obj in self._defaulted.get(kind, ()) if namespace in (None, namespace_of(obj))]
 
     def find(self, ref: Ref) -> Object | None:
-        return next((obj for obj in self.objects(ref.kind, ref.namespace) if name_of(obj) == ref.name), None)
+        return self.manifests[ref].checked.object if ref in self.manifests else None
+
+    def finder(self, namespace: str) -> environment.Finder:
+        return lambda kind, name: self.find(Ref(kind, namespace, name))
 
     def name_of(self, ref: Ref) -> str:
         return f"{ref.name}.{ref.namespace}" if self._has_namespaces and ref.namespace else ref.name
 
     def distinct_name_of(self, ref: Ref) -> str:
         """Returns a name for the files about a workload. It begins with the kind if another one has the same name."""
-        has_namesake = any(other[1:] == ref[1:] and other != ref for other in self.workloads)
+        has_namesake = any(ref._replace(kind=kind) in self.workloads for kind in WORKLOAD_KINDS if kind != ref.kind)
         return f"{ref.kind.lower()}-{self.name_of(ref)}" if has_namesake else self.name_of(ref)
 
     def title_of(self, ref: Ref) -> str:
@@ -133,36 +159,29 @@ class Application:
 
     def selected_by(self, selector: Object | None, namespace: str) -> list[Ref]:
         """Returns the workloads, Jobs and CronJobs whose pods a label selector matches."""
-        matcher, found = from_label_selector(selector), []
-        for ref, template in self.templates():
-            labels = dict(labels_of(template))
-            if ref.kind == "CronJob":
-                labels["job-name"] = ref.name
-            if ref.namespace == namespace and matcher.matches(labels):
-                found.append(ref)
-        return found
+        matcher, pairs = from_label_selector(selector), ((selector or {}).get("matchLabels") or {}).items()
+        fewest: Iterable[Ref] = min((self._by_label.get(pair, []) for pair in pairs), key=len, default=self._labels)
+        return [ref for ref in fewest if ref.namespace == namespace and matcher.matches(self._labels[ref])]
+
+    def behind(self, ref: Ref) -> list[Ref]:
+        """Returns what a Service or a budget selects, with Jobs and with workloads that have no replicas."""
+        selector = self.manifests[ref].checked.object["spec"].get("selector")
+        if ref.kind == "Service":
+            selector = {"matchLabels": selector} if selector else None
+        return self.selected_by(selector, ref.namespace)
 
     def budgets(self, workload: Workload) -> list[Object]:
-        near = self.objects(BUDGET, workload.ref.namespace)
-        return [budget for budget in near if selects(budget["spec"].get("selector"), workload)]
+        return self._budgets.get(workload.ref, [])
 
     def services_of(self, workload: Ref) -> list[Service]:
-        return [service for service in self.services.values() if workload in service.workloads]
+        return [self.services[ref] for ref in self._services.get(workload, ())]
 
     def containers_of(self, service: Service) -> list[Object]:
         return [container for ref in service.workloads for container in self.workloads[ref].lasting_containers]
 
     def settings_of(self, workload: Workload) -> str:
-        """Returns its containers' arguments and variables as one text, with the values that ConfigMaps give them."""
-        words: list[str] = []
-        for container in workload.lasting_containers:
-            words += [*(container.get("command") or ()), *(container.get("args") or ())]
-            words += [f"{entry['name']}={entry.get('value', '')}" for entry in container.get("env") or ()]
-            for source in container.get("envFrom") or ():
-                name = (source.get("configMapRef") or {}).get("name", "")
-                if found := self.manifests.get(Ref("ConfigMap", workload.ref.namespace, name)):
-                    words += [f"{key}={value}" for key, value in dict_or_empty(found.object.get("data")).items()]
-        return " ".join(words)
+        """Returns its containers' arguments, variables and mounted files as the lines of one text."""
+        return "\n".join(environment.settings(workload.pod, self.finder(workload.ref.namespace)))
 
     def patched(self, patches: Iterable[Object]) -> Application:
         """Returns the application with these strategic merge patches. One that names no object is a new object."""
@@ -186,23 +205,35 @@ class Application:
 
     def _workload(self, obj: Object) -> Workload:
         ref, spec, template = Ref.of(obj), obj["spec"], template_of(obj)
-        workload = Workload(ref, spec, template["spec"], labels_of(template), _replicas(obj))
-        if not workload.replicas:
+        pod = dict(template["spec"])
+        for field in pod.keys() & {"containers", "initContainers"}:
+            pod[field] = [environment.resolved(container, self.finder(ref.namespace)) for container in pod[field]]
+        workload = Workload(ref, spec, pod, labels_of(template), _replicas(obj))
+        if not workload.replicas or ref not in self._autoscalers:
             return workload  # no autoscaler wakes a workload that was scaled to zero
-        for autoscaler in self.objects(AUTOSCALER, ref.namespace):
-            wanted = dict_or_empty(autoscaler.get("spec"))
-            target = dict_or_empty(wanted.get("scaleTargetRef"))
-            if (target.get("kind"), target.get("name")) == (ref.kind, ref.name):
-                least = wanted.get("minReplicas")
-                return replace(workload, replicas=least if type(least) is int else 1, autoscaler=Ref.of(autoscaler))
-        return workload
+        autoscaler = self._autoscalers[ref][0]
+        least = autoscaler["spec"].get("minReplicas")
+        return replace(workload, replicas=least if type(least) is int else 1, autoscaler=Ref.of(autoscaler))
 
     def _service(self, obj: Object) -> Service:
-        ref, selector, behind = Ref.of(obj), obj["spec"].get("selector"), []
-        for workload in self.workloads.values():
-            if selector and workload.ref.namespace == ref.namespace and selector.items() <= workload.labels.items():
-                behind.append(workload.ref)
-        return Service(ref, self.name_of(ref), obj["spec"], tuple(behind))
+        ref = Ref.of(obj)
+        return Service(ref, self.name_of(ref), obj["spec"], tuple(filter(self.workloads.get, self.behind(ref))))
+
+    def _selector(self, workload: Workload) -> str:
+        """Returns a selector for the workload's pods and no others. Those of Jobs often have the same labels."""
+        ref = workload.ref
+        if ref.kind == "Pod":
+            return f"{ref.namespace}/.metadata.name={ref.name}"
+        labels = workload.selector.get("matchLabels") or workload.labels
+        matching = self.selected_by({"matchLabels": labels}, ref.namespace)
+        others = [self._labels[other] for other in matching if other != ref and other.kind in WORKLOAD_KINDS]
+        if others:
+            labels = workload.labels
+        absent = {"job-name"} - workload.labels.keys()
+        absent.update(min(theirs.keys() - labels.keys()) for theirs in others if labels.items() < theirs.items())
+        terms = [f"{key}={value}" for key, value in labels.items()]
+        terms += [f"{key}!=*" for key in sorted(absent, key=lambda key: (key == "job-name", key))]
+        return f"{ref.namespace}/{'+'.join(terms)}"
 
 
 class Checked(NamedTuple):
@@ -210,17 +241,6 @@ class Checked(NamedTuple):
 
     object: Object
     errors: list[FieldError]
-
-
-def checked(obj: Object) -> Checked:
-    """Validates an object, if its kind is one whose fields are read."""
-    if obj["kind"] not in _READ_KINDS or obj["apiVersion"] != KINDS[obj["kind"]].api_version:
-        return Checked(obj, [])
-    if obj["kind"] == "Job":  # it is invalid until the server has given it a selector
-        obj = {**obj, "metadata": {**obj["metadata"], "uid": "00000000-0000-0000-0000-000000000000"}}
-        prepare_job(obj, "")
-    obj = default(obj)
-    return Checked(obj, [error for error in validate(obj) if error.reason != UNKNOWN_FIELD])
 
 
 def template_of(obj: Object) -> Object:
@@ -244,22 +264,27 @@ def _replicas(obj: Object) -> int:
     return int(obj["spec"].get("replicas", 1))
 
 
-def _selector(workload: Workload, everything: Sequence[Workload]) -> str:
-    """Returns a selector for the workload's pods and no others. Those of Jobs often have the same labels."""
-    ref = workload.ref
-    if ref.kind == "Pod":
-        return f"{ref.namespace}/.metadata.name={ref.name}"
-    others = [other.labels for other in everything if other.ref.namespace == ref.namespace and other.ref != ref]
-    labels = workload.selector.get("matchLabels") or workload.labels
-    if any(labels.items() <= theirs.items() for theirs in others):
-        labels = workload.labels
-    absent = {"job-name"} - workload.labels.keys()
-    for theirs in others:
-        if labels.items() < theirs.items():
-            absent.add(min(theirs.keys() - labels.keys()))
-    terms = [f"{key}={value}" for key, value in labels.items()]
-    terms += [f"{key}!=*" for key in sorted(absent, key=lambda key: (key == "job-name", key))]
-    return f"{ref.namespace}/{'+'.join(terms)}"
+def _pod_labels(ref: Ref, template: Object) -> Mapping[str, str]:
+    return {**labels_of(template), "job-name": ref.name} if ref.kind == "CronJob" else labels_of(template)
+
+
+def scale_target(autoscaler: Object) -> Ref:
+    target = field_at(autoscaler, "spec", "scaleTargetRef")
+    return Ref(str(target.get("kind")), namespace_of(autoscaler), str(target.get("name")))
+
+
+def field_at(value: object, *path: str) -> Object:
+    """Returns the mapping at a path in an object that nothing has validated, or an empty one."""
+    for name in path:
+        value = dict_or_empty(value).get(name)
+    return dict_or_empty(value)
+
+
+def _grouped(pairs: Iterable[tuple[object, _T]]) -> dict[object, list[_T]]:
+    groups: dict[object, list[_T]] = {}
+    for key, value in pairs:
+        groups.setdefault(key, []).append(value)
+    return groups
 
 
 def is_for_metrics(port: Object) -> bool:
@@ -275,23 +300,9 @@ def patience(probe: Object) -> float:
     return float((probe["failureThreshold"] + 1) * each_try)
 
 
-def pre_stop_hook(container: Object) -> Object:
-    return (container.get("lifecycle") or {}).get("preStop") or {}
-
-
-def pre_stop_sleep(container: Object) -> int:
-    return hook_sleep(pre_stop_hook(container))
-
-
-def hook_sleep(hook: Object) -> int:
-    """Returns the seconds for which a lifecycle hook states that it sleeps."""
-    longest = int((hook.get("sleep") or {}).get("seconds", 0))
-    words = " ".join((hook.get("exec") or {}).get("command") or ()).replace(";", " ").split()
-    for word, following in pairwise(words):
-        seconds = following.removesuffix("s")
-        if word.endswith("sleep") and seconds.isdecimal():
-            longest = max(longest, int(seconds))
-    return longest
+def image_name(container: Object) -> str:
+    """Returns the name of its image without registry, owner and version, which say nothing about the program."""
+    return str(container.get("image", "")).partition("@")[0].rpartition("/")[2].partition(":")[0]
 
 
 def closure(start: Iterable[Ref], edges: Mapping[Ref, Iterable[Ref]]) -> Iterator[Ref]:

@@ -133,7 +133,7 @@ def names_of(ref: Ref) -> tuple[str, ...]:
 
 
 def _killing_probes(workload: Workload) -> list[dict[str, int]]:
-    probes = (container.get("startupProbe") or container.get("livenessProbe") for container in workload.containers)
+    probes = (each.get("startupProbe") or each.get("livenessProbe") for each in workload.lasting_containers)
     return [probe for probe in probes if probe]
 
 

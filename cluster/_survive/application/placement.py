@@ -81,8 +81,7 @@ def drifts_in_rollouts(workload: Workload) -> bool:
     """Returns whether a rollout can leave its pods closer together than their first start does.
 
     Without constraints of its own it has the scheduler's defaults, which count only the pods of one revision."""
-    rolling = (workload.spec.get("strategy") or {}).get("rollingUpdate") or {}
-    surges = rolling.get("maxSurge", 0) not in (0, "0%") and not workload.spec.get("paused")
+    surges = workload.surges and not workload.spec.get("paused")
     return surges and workload.replicas > 1 and bool(counting_old_pods(workload))
 
 

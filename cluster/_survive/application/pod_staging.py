@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application import placement
-from cluster._survive.application.model import hook_sleep
+from cluster._survive.application.environment import Finder, resolved
+from cluster._survive.application.model import PROBES
 from cluster._survive.application.placement import HOSTNAME, ZONE, ZONE_KEYS
+from cluster._survive.application.pod_timing import hook_sleep, init_sleep
 from cluster._survive.application.topology import Topology
 
 _OWN_VOLUMES = frozenset("emptyDir configMap secret projected downwardAPI persistentVolumeClaim ephemeral".split())
@@ -21,25 +22,23 @@ _FOR_OTHER_CONTROLLERS = {
     "runtimeClassName": "Pods ran without their runtime class.",
 }
 """The fields that wait for a program of the user's cluster, each with what it means to leave the field out."""
-_LEADING_SLEEP = re.compile(r"(\S*sh -\w*c )?\s*\S*sleep (?P<seconds>\d{1,4})\b")
 _OF_EVERY_NODE = ("kubernetes.io/os", "kubernetes.io/arch")
 
 
-def _let_commands_succeed(pod: Object) -> None:
+def _let_commands_succeed(pod: Object, find: Finder) -> None:
     """The simulator knows only a small shell, in which a command that is meant for a real image could fail."""
     for container in (*pod["containers"], *(pod.get("initContainers") or ())):
-        hooks = container.get("lifecycle") or {}
+        hooks, seconds = container.get("lifecycle") or {}, hook_sleep(resolved(container, find), "postStart")
         hook = hooks.pop("postStart", None) or {}
-        if seconds := hook_sleep(hook):
-            hooks["postStart"] = hook if hook.get("sleep") else {"exec": {"command": ["sleep", str(seconds)]}}
-        for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
+        if seconds:
+            hooks["postStart"] = hook if hook.get("sleep") else {"exec": {"command": ["sleep", f"{seconds:g}"]}}
+        for kind in PROBES:
             if (container.get(kind) or {}).get("exec"):
                 container[kind]["exec"] = {"command": ["true"]}
     for container in pod.get("initContainers") or ():
         if not views.is_sidecar(container):
-            line = " ".join([*(container.get("command") or ()), *(container.pop("args", None) or ())])
-            slept = _LEADING_SLEEP.match(line)
-            container["command"] = ["sleep", slept["seconds"] if slept else "0"]
+            container["command"] = ["sleep", f"{init_sleep(resolved(container, find)):g}"]
+            container.pop("args", None)
 
 
 class PodStaging:
@@ -52,12 +51,12 @@ class PodStaging:
         self._topology_keys: set[str] = set()
         """The labels that pods are spread over, and that no node is known to have."""
 
-    def adapt(self, pod: Object) -> None:
+    def adapt(self, pod: Object, find: Finder) -> None:
         """Changes a pod's spec in place."""
         self._drop_foreign_fields(pod)
         self._adapt_volumes(pod)
         if self._is_simulated:
-            _let_commands_succeed(pod)
+            _let_commands_succeed(pod, find)
         if pod.get("nodeName"):
             pod["nodeName"] = self._worker(pod["nodeName"])
         if selector := pod.get("nodeSelector"):

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.application import names_another_protocol, seems_http, url_options
 from cluster._kubernetes.api.meta import Object
-from cluster._survive.application.model import Application, Ref, Service, is_for_metrics
+from cluster._survive.application.model import PROBES, WORKLOAD_KINDS, Application, Ref, Service, is_for_metrics
 from cluster._survive.application.options import Stated, names_of
 from cluster._survive.application.routes import routes_of
 
@@ -75,7 +75,9 @@ def choose_services(application: Application, skipped: Sequence[str]) -> tuple[l
             raise UsageError(f"there is no Service {name}", place="--skip", remedy=remedy)
     unasked = {service.ref: why for service in services if (why := _obstacle(application, service, skipped))}
     askable = [service for service in services if service.ref not in unasked]
-    return [service for service in askable if not _is_duplicate(service, askable)], unasked
+    # A headless Service is often only the companion of an ordinary one, as that of a StatefulSet is.
+    reached = {ref for service in askable if not service.is_headless for ref in service.workloads}
+    return [each for each in askable if not (each.is_headless and reached.issuperset(each.workloads))], unasked
 
 
 def is_skipped(service: Service, skipped: Sequence[str]) -> bool:
@@ -89,26 +91,21 @@ def _obstacle(application: Application, service: Service, skipped: Sequence[str]
         return "it selects no pods"
     if not service.ports:
         return "it has no TCP port"
-    is_idle = any(service.spec["selector"].items() <= workload.labels.items() for workload in application.idle)
-    if is_idle and not service.workloads:
+    if not service.workloads and any(ref.kind in WORKLOAD_KINDS for ref in application.behind(service.ref)):
         return "its workload has no replicas"
     if not service.workloads:
         return "no workload here runs pods for it"
-    if not any(has_target(application, service, port) for port in service.ports):
+    if not any(_number(application, service, port["targetPort"]) for port in service.ports):
         return "its pods lack the port that it names"
     return ""
 
 
-def has_target(application: Application, service: Service, port: Object) -> bool:
-    """Returns whether Kubernetes makes endpoints for a port of the Service. It does for any number."""
-    target = port["targetPort"]
-    return isinstance(target, int) or any(application.workloads[ref].container_at(target) for ref in service.workloads)
-
-
-def _is_duplicate(service: Service, services: Sequence[Service]) -> bool:
-    """Returns whether it is the headless companion of ordinary Services, as StatefulSets have one."""
-    behind_others = {ref for other in services if not other.is_headless for ref in other.workloads}
-    return service.is_headless and behind_others.issuperset(service.workloads)
+def _number(application: Application, service: Service, port: int | str) -> int:
+    """Returns the number of a port of the Service's pods, or 0 for a name that none has."""
+    if isinstance(port, int):
+        return port
+    declared = (each for container in application.containers_of(service) for each in container.get("ports") or ())
+    return next((each["containerPort"] for each in declared if each.get("name") == port), 0)
 
 
 def from_urls(application: Application, services: Sequence[Service], urls: Sequence[str]) -> dict[Ref, Question]:
@@ -169,17 +166,17 @@ def candidates(application: Application, service: Service, world: str) -> list[Q
     routes = list(_routes(application, service))
     probed = {port["port"]: _probed_paths(application, service, port) for port in service.ports}
     routed = {way_in.port for way_in in routes}
-    ports = [port for port in service.ports if has_target(application, service, port)]
+    ports = [port for port in service.ports if _number(application, service, port["targetPort"])]
     ports.sort(key=lambda port: (port["port"] not in routed, is_for_metrics(port), not probed[port["port"]]))
     found: list[Question] = []
     for port in ports[:_MOST_PORTS]:
-        number = port["port"]
-        greeting = _GREETINGS.get(number) or _GREETINGS.get(port["targetPort"])
+        number, target = port["port"], _number(application, service, port["targetPort"])
+        greeting = _GREETINGS.get(number) or _GREETINGS.get(target)
         if world == "proc":
             found += _beyond_plain_http(application, service, port)
         if greeting and not probed[number]:
             found.append(Question("tcp", number, greeting))
-        elif world == "proc" or probed[number] or number in routed or _seems_http(port):
+        elif world == "proc" or probed[number] or number in routed or _seems_http(port, target):
             found += _http_questions(number, [way_in for way_in in routes if way_in.port == number], probed[number])
         else:
             found.append(Question("tcp", number, {"send": "\r\n"}))
@@ -189,9 +186,7 @@ def candidates(application: Application, service: Service, world: str) -> list[Q
 def _beyond_plain_http(application: Application, service: Service, port: Object) -> Iterator[Question]:
     """Yields the ways that the names or the probes of a port suggest. No simulated program would tell a wrong guess."""
     names = f"{port.get('name', '')} {port.get('appProtocol', '')} {port['targetPort']}".lower()
-    containers = application.containers_of(service)
-    probes = (container.get(kind) or {} for container in containers for kind in ("readinessProbe", "livenessProbe"))
-    checks = [probe["grpc"] for probe in probes if "grpc" in probe and probe["grpc"]["port"] == port["targetPort"]]
+    checks = _probes_at(application, service, port, "grpc")
     if checks or "grpc" in names:
         name = (checks[0].get("service") or "") if checks else ""
         yield Question("http", port["port"], {"grpc": True, "grpcService": name})
@@ -210,25 +205,24 @@ def _http_questions(port: int, routes: Sequence[_WayIn], probed: Sequence[str]) 
     return [Question("http", port, asked) for asked in (*options, {"path": "/", "status": ["200-499"]})]
 
 
-def _seems_http(port: Object) -> bool:
+def _seems_http(port: Object, target: int) -> bool:
     """Guesses more boldly than a hunt does, since the run without faults tries the guess."""
     if names_another_protocol(port):
         return False
     names = (port.get("appProtocol"), *(str(port.get(key)).partition("-")[0] for key in ("name", "targetPort")))
-    return seems_http(port) or seems_http({"name": port["targetPort"], "port": port["targetPort"]}) or "web" in names
+    return seems_http(port) or seems_http({"name": port["targetPort"], "port": target}) or "web" in names
+
+
+def _probes_at(application: Application, service: Service, port: Object, kind: str) -> list[Object]:
+    """Returns each `httpGet` or `grpc` with which a probe asks the port to which this one of the Service leads."""
+    target = _number(application, service, port["targetPort"])
+    actions = (each.get(probe, {}).get(kind) for each in application.containers_of(service) for probe in PROBES)
+    return [action for action in actions if action and _number(application, service, action["port"]) == target]
 
 
 def _probed_paths(application: Application, service: Service, port: Object) -> list[str]:
-    """Returns the paths that plain HTTP probes ask at the port to which this one of the Service leads."""
-    paths = []
-    for container in application.containers_of(service):
-        numbers = {declared.get("name"): declared["containerPort"] for declared in container.get("ports") or ()}
-        target = numbers.get(port["targetPort"], port["targetPort"])
-        for kind in ("readinessProbe", "livenessProbe", "startupProbe"):
-            get = (container.get(kind) or {}).get("httpGet")
-            if get and get["scheme"] == "HTTP" and numbers.get(get["port"], get["port"]) == target:
-                paths.append(f"/{get['path'].lstrip('/')}")
-    return list(dict.fromkeys(paths))
+    gets = _probes_at(application, service, port, "httpGet")
+    return list(dict.fromkeys(f"/{get['path'].lstrip('/')}" for get in gets if get["scheme"] == "HTTP"))
 
 
 def _routes(application: Application, service: Service) -> Iterator[_WayIn]:

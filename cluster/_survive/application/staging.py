@@ -184,7 +184,7 @@ class _Staging:
         if ref.kind == CLAIM:
             self._adapt_claim(obj)
         if ref.kind in _WITH_PODS:
-            self._adapt_pod(template_of(obj)["spec"])
+            self._adapt_pod(template_of(obj)["spec"], ref.namespace)
         if workload := self._application.workloads.get(ref):
             self._adapt_workload(obj, workload)
         return [obj]
@@ -240,8 +240,8 @@ class _Staging:
         metadata = claim.get("metadata") or {}
         dict_or_empty(metadata.get("annotations")).pop(views.BETA_CLASS, None)
 
-    def _adapt_pod(self, pod: Object) -> None:
-        self._pods.adapt(pod)
+    def _adapt_pod(self, pod: Object, namespace: str) -> None:
+        self._pods.adapt(pod, self._application.finder(namespace))
         for volume in pod.get("volumes") or ():
             if volume.get("ephemeral"):
                 self._adapt_claim(volume["ephemeral"]["volumeClaimTemplate"])

@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 
 from cluster._kubernetes.api.meta import Object, dict_or_empty
-from cluster._survive.application.model import Application, Workload
+from cluster._survive.application.environment import references
+from cluster._survive.application.model import Application, Workload, image_name
 from cluster._survive.application.routes import webhooks_of
 
 _DATABASE = "A second replica would be a second, unrelated database. Use its own replication with a failover, through "
@@ -122,15 +123,9 @@ def _roles(workload: Workload) -> list[str]:
     return [word for title in _titles(workload) for word in _words(title)[-1:]]
 
 
-def _image_words(container: Object) -> list[str]:
-    """Returns the words of the image's own name. Its registry and owner say nothing about the program."""
-    name = container["image"].partition("@")[0].rpartition("/")[2]
-    return _words(name.partition(":")[0])
-
-
 def _server_image(_: Application, workload: Workload) -> Nature | None:
     for container in workload.lasting_containers:
-        words = _image_words(container)
+        words = _words(image_name(container))
         if _COMPANIONS.intersection(words):
             continue
         for word in words:
@@ -143,7 +138,7 @@ def _served_ports(application: Application, workload: Workload) -> Iterator[int 
     for service in application.services_of(workload.ref):
         for port in service.ports:
             yield from (port["port"], port["targetPort"])
-    for container in workload.containers:
+    for container in workload.lasting_containers:
         yield from (port["containerPort"] for port in container.get("ports") or ())
 
 
@@ -192,10 +187,9 @@ def _stateful_set(_: Application, workload: Workload) -> Nature | None:
 
 
 def _no_overlap(_: Application, workload: Workload) -> Nature | None:
-    strategy = workload.spec.get("strategy") or {}
-    if strategy.get("type") == "Recreate":
+    if workload.strategy.get("type") == "Recreate":
         return Nature("its strategy is Recreate", _ALONE, keeps_data=False)
-    if (strategy.get("rollingUpdate") or {}).get("maxSurge") in (0, "0%"):
+    if workload.ref.kind == "Deployment" and not workload.surges:
         return Nature("its maxSurge is 0", _ALONE, keeps_data=False)
     return None
 
@@ -247,7 +241,7 @@ def _periodic_work(application: Application, workload: Workload) -> Nature | Non
 
 
 def _privileged(_: Application, workload: Workload) -> Nature | None:
-    if any((container.get("securityContext") or {}).get("privileged") for container in workload.containers):
+    if any((container.get("securityContext") or {}).get("privileged") for container in workload.lasting_containers):
         return Nature("it is privileged, and so may use a device of its node", _ALONE, keeps_data=False)
     return None
 
@@ -264,7 +258,7 @@ def _only_metrics(application: Application, workload: Workload) -> Nature | None
 
 
 def _own_certificate(application: Application, workload: Workload) -> Nature | None:
-    if any("secret" in volume for volume in workload.pod.get("volumes") or ()):
+    if any(kind == "Secret" for volume in workload.pod.get("volumes") or () for kind, *_ in references(volume)):
         return None
     if _SHARED_CERTIFICATE.search(application.settings_of(workload)):
         return None

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol
 
 from cluster._kubernetes.api.meta import Object
-from cluster._survive.application.model import Application, Ref, checked
+from cluster._survive.application.model import Application, Ref
 from cluster._survive.causes.evidence import Lead
 from cluster._survive.patches.proofs import Prover
 
@@ -83,14 +83,10 @@ def differing(one: Application, other: Application) -> set[Ref]:
     """Returns the objects that only one application has, or whose specs differ in more than their spelling."""
     refs = one.manifests.keys() ^ other.manifests.keys()
     for ref in one.manifests.keys() & other.manifests.keys():
-        ours, theirs = one.manifests[ref].object, other.manifests[ref].object
-        if ours.get("spec") != theirs.get("spec") and _meaning(ours) != _meaning(theirs):
+        ours, theirs = (each.manifests[ref].checked.object.get("spec") for each in (one, other))
+        if ours != theirs and essence(ours) != essence(theirs):
             refs.add(ref)
     return refs
-
-
-def _meaning(obj: Object) -> Any:
-    return essence(checked(obj).object.get("spec"))
 
 
 def essence(value: Any, name: str = "") -> Any:

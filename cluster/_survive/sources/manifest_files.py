@@ -8,15 +8,15 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cluster._base.documents import encoding, reader, remedies
+from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects import manifests
 from cluster._entrances.admin.objects.manifests import Document
 from cluster._kubernetes.api.field_errors import FieldError
 from cluster._kubernetes.api.kinds import KINDS, may_be_custom
-from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of
+from cluster._kubernetes.api.meta import Object, dict_or_empty
 from cluster._survive.application.intake import has_placeholders
-from cluster._survive.application.model import Manifest, checked
+from cluster._survive.application.model import Manifest, field_at
 from cluster._survive.sources.exported import is_exported
 from cluster._survive.sources.left_out import Reason, Unusable
 
@@ -99,7 +99,7 @@ def read_found(text: str, file: Path, namespace: str) -> Reading:
     reading = _reading(documents, parsed, namespace)
     if any(map(_has_placeholder_in_name, objects)):
         raise _no_objects(Reason.TEMPLATE, name)
-    if reading.errors and any(_fails_at_placeholder(manifest.object) for manifest in reading.manifests):
+    if reading.errors and any(map(_fails_at_placeholder, reading.manifests)):
         raise _no_objects(Reason.TEMPLATE, name)
     if any(map(_is_patch, objects)) or (reading.errors and "patch" in f"{file.parent.name}/{file.name}".lower()):
         raise _no_objects(Reason.PATCH, name)
@@ -143,17 +143,13 @@ def manifest_of(document: Document, namespace: str) -> Manifest:
 
 def invalid(found: Iterable[Manifest]) -> Iterator[UsageError]:
     """Yields the first error of each workload, Service or the like that an apiserver would refuse."""
-    for manifest in found:
-        obj = manifest.object
-        for error in _field_errors(obj)[:1]:
-            text = f"{obj['kind']} {name_of(obj)}: {error}"
-            yield UsageError(text, place=manifest.place_of(error.path), remedy=remedies.for_refusal(error.message))
+    return (refusal for manifest in found if _field_errors(manifest) for refusal in manifest.refusals())
 
 
-def _field_errors(obj: Object) -> list[FieldError]:
-    if is_exported(obj) or has_placeholders(obj):
+def _field_errors(manifest: Manifest) -> list[FieldError]:
+    if is_exported(manifest.object) or has_placeholders(manifest.object):
         return []  # these are judged when they have been cleaned or filled in
-    return checked(obj).errors
+    return manifest.checked.errors
 
 
 def _reading(documents: list[Document], parsed: reader.Parsed, namespace: str) -> Reading:
@@ -240,9 +236,9 @@ def _has_placeholder_in_name(obj: Object) -> bool:
     return any(_PLACEHOLDER.search(str(metadata.get(name, ""))) for name in ("name", "namespace"))
 
 
-def _fails_at_placeholder(obj: Object) -> bool:
+def _fails_at_placeholder(found: Manifest) -> bool:
     """Only a placeholder that makes an object invalid counts, because scripts and alerts have the same characters."""
-    return any(_PLACEHOLDER.search(json.dumps(_value_at(obj, error.path))) for error in _field_errors(obj))
+    return any(_PLACEHOLDER.search(json.dumps(_value_at(found.object, error.path))) for error in _field_errors(found))
 
 
 def _value_at(value: object, path: str) -> object:
@@ -260,9 +256,7 @@ def _is_patch(obj: Object) -> bool:
         return True
     if obj.get("kind") not in ("Deployment", "StatefulSet", "DaemonSet") or may_be_custom(obj):
         return False
-    spec = dict_or_empty(obj.get("spec"))
-    of_pods = dict_or_empty(dict_or_empty(spec.get("template")).get("metadata"))
-    return "selector" not in spec and "labels" not in of_pods
+    return "selector" not in field_at(obj, "spec") and "labels" not in field_at(obj, "spec", "template", "metadata")
 
 
 def _is_cluster_scoped(obj: Object) -> bool:

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from cluster._kubernetes.api.kinds import may_be_custom
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of, namespace_of
-from cluster._survive.application.model import WORKLOAD_KINDS
+from cluster._survive.application.model import WORKLOAD_KINDS, field_at, image_name
 
-_KEEPING_PODS = (*WORKLOAD_KINDS, "ReplicationController", "Rollout", "DeploymentConfig")
+_KEEPING_PODS = (*WORKLOAD_KINDS, "Rollout", "DeploymentConfig")
 
 
 class Identity(NamedTuple):
@@ -41,12 +41,8 @@ def program_of(workload: Object, release: str = "") -> Program:
     """Returns what identifies the program of a workload across installations.
 
     `release` is taken off the name, because another installation of the same chart has another."""
-    spec = dict_or_empty(workload.get("spec"))
-    pod = dict_or_empty(dict_or_empty(spec.get("template")).get("spec")) or spec
-    images = set()
-    for container in list_or_empty(pod.get("containers")):
-        image = str(dict_or_empty(container).get("image", ""))
-        images.add(image.partition("@")[0].rpartition("/")[2].partition(":")[0])
+    pod = field_at(workload, "spec", "template", "spec") or field_at(workload, "spec")
+    images = (image_name(dict_or_empty(container)) for container in list_or_empty(pod.get("containers")))
     return Program(name_of(workload).removeprefix(f"{release}-"), frozenset(images))
 
 

@@ -9,9 +9,10 @@ from typing import Any, Literal
 from cluster._base.config import PROFILES
 from cluster._base.units import format_duration
 from cluster._kubernetes.api import views
-from cluster._survive.application.model import Ref, Workload, patience, pre_stop_sleep
+from cluster._survive.application.model import Ref, Workload, patience
 from cluster._survive.application.options import STARTUP
 from cluster._survive.application.placement import drifts_in_rollouts, exclusive_keys
+from cluster._survive.application.pod_timing import start_delay, stop_delay
 from cluster._survive.application.setup import LAG, Setup
 
 Entry = str | dict[str, Any]
@@ -124,7 +125,7 @@ class Course:
     def _start_time_of(self, workload: Workload) -> float:
         ready = max(map(first_answer, workload.probes("readinessProbe")), default=0)
         started = max((first_answer(probe) + patience(probe) for probe in workload.probes("startupProbe")), default=0)
-        program = self.setup.options.start_of(workload)
+        program = self.setup.options.start_of(workload) + start_delay(workload)
         # Its old node and its new one each have to report the disk, and Kubernetes' kubelet backs off in between.
         disk = 2 * self.timing.volumes_in_use_update if workload.has_claims else 0.0
         return float(disk + program + ready + min(started, 30) + workload.spec.get("minReadySeconds", 0))
@@ -242,7 +243,7 @@ def _upgrade(course: Course) -> list[Entry]:
 
 
 def _pre_stop(workloads: Iterable[Workload]) -> float:
-    return max(pre_stop_sleep(container) for workload in workloads for container in workload.containers)
+    return max(map(stop_delay, workloads))
 
 
 def _is_ready_blindly(workload: Workload) -> bool:

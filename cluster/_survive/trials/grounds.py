@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import Literal
 
-from cluster._kubernetes.api import views
 from cluster._survive.application.disks import disks_of
 from cluster._survive.application.model import Ref, Workload, pre_stop_sleep
 from cluster._survive.application.options import STARTUP
@@ -158,8 +157,8 @@ def _races_its_hook(setup: Setup, name: str, workload: Workload) -> bool:
     if not fault.replaces_pods or not pre_stop_sleep(setup.server_of(workload).container):
         return False
     if fault.progress == "rollout":
-        update = (workload.spec.get("strategy") or {}).get("rollingUpdate") or {}
-        return views.int_or_percent(update.get("maxUnavailable", 0), workload.replicas, False) >= workload.replicas
+        rolls = workload.ref.kind == "Deployment" and "rollingUpdate" in workload.strategy
+        return rolls and workload.down_in_rollout == workload.replicas
     if fault.aim == "all":
         return not setup.application.budgets(workload)
     return setup.pods_beside(workload) == 1

@@ -11,6 +11,7 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._base.units import format_duration, parse_duration
 from cluster._experiments.scenario.model import COMMAND
 from cluster._survive.application.model import ADDRESS, Ref, Service, Workload, patience
+from cluster._survive.application.pod_timing import start_delay
 from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import asked_name
@@ -201,7 +202,7 @@ def _cluster(setup: Setup, *, fast: bool) -> dict[str, Any]:
 
 def _start_limit(setup: Setup, workload: Workload) -> float:
     """Returns the time that its programs and their probes need, for all pods that start one after the other."""
-    seconds = setup.options.start_of(workload) + workload.spec.get("minReadySeconds", 0)
+    seconds = setup.options.start_of(workload) + start_delay(workload) + workload.spec.get("minReadySeconds", 0)
     seconds += sum(map(first_answer, (*workload.probes("readinessProbe"), *workload.probes("startupProbe"))))
     seconds += sum(min(120, patience(probe)) for probe in workload.probes("startupProbe"))
     if workload.spec.get("podManagementPolicy") == "OrderedReady":

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster._kubernetes.api import views
-from cluster._kubernetes.api.meta import Object, name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, name_of
 from cluster._survive.application import placement
 from cluster._survive.application.model import BATCH_KINDS, BUDGET, Application, Ref, Workload
 from cluster._survive.causes.kinds.evidence import Case
@@ -21,7 +21,7 @@ _SLOWER = "Drains then take longer, and wait while one of these pods is not read
 
 
 def covered_by(application: Application, budget: Object) -> list[Ref]:
-    return application.selected_by(budget["spec"].get("selector"), namespace_of(budget))
+    return application.behind(Ref.of(budget))
 
 
 def _allowed(application: Application, budget: Object) -> int:

@@ -150,7 +150,7 @@ class LongGracePeriod(Kind):
         )
 
     def account(self, it: Subject) -> Account:
-        grace = it.workload.pod["terminationGracePeriodSeconds"]
+        grace = it.workload.grace_period(it.container.get("livenessProbe"))
         sentence = f"A pod of {it.title} that hangs is restarted only after its grace period of {grace} s, which "
         sentence += "is longer than the run has waited."
         return Account(sentence, it.ref, f"{it.workload.pod_path}.terminationGracePeriodSeconds")

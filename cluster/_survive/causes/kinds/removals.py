@@ -47,8 +47,7 @@ def _loss(reading: Reading, ref: Ref) -> str:
     service = reading.application.services.get(ref)
     if service is None:
         return "was removed"
-    selector = service.spec.get("selector")
-    if service.workloads or not selector or request_kinds.is_skipped(service, reading.options.skipped):
+    if service.workloads or request_kinds.is_skipped(service, reading.options.skipped):
         return ""
     # A selector that matches nothing has a cause of its own.
-    return "has no pods any more" if reading.application.selected_by({"matchLabels": selector}, ref.namespace) else ""
+    return "has no pods any more" if reading.application.behind(ref) else ""

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from cluster._kubernetes.api import views
-from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.application.disks import disks_of
-from cluster._survive.application.model import Workload, notices_hangs
+from cluster._survive.application.model import notices_hangs, scale_target
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
@@ -39,8 +38,7 @@ def why_not_two(it: Subject) -> str:
     if it.workload.autoscaler and (why := it.why_unpatchable(it.workload.autoscaler)):
         return why
     for obj in it.application.set_aside:
-        target = dict_or_empty(dict_or_empty(obj.get("spec")).get("scaleTargetRef"))
-        if target.get("name") == it.ref.name and namespace_of(obj) in ("", it.ref.namespace):
+        if scale_target(obj).name == it.ref.name and namespace_of(obj) in ("", it.ref.namespace):
             return f"the {obj['kind']} {name_of(obj)} decides its replicas, so raise the minimum there"
     return it.why_not_multiply()
 
@@ -94,9 +92,9 @@ class SingleInstance(Kind):
         advice = [it.nature.advice, *_fate_of_its_data(it)]
         if it.ref.kind == "StatefulSet" or any(disk.is_exclusive for _, disk in disks_of(it.application, it.workload)):
             advice.append("On a lost node it stays down until the node is back, deleted or tainted out-of-service.")
-        if _stops_its_pod_first(it.workload):
+        if it.ref.kind == "Deployment" and "rollingUpdate" in it.workload.strategy and it.workload.down_in_rollout:
             advice.append("Its maxUnavailable lets each rollout stop the only pod before the next is ready.")
-        if it.nature.keeps_data and _overlaps(it.workload):
+        if it.nature.keeps_data and it.workload.surges:
             advice.append(_OVERLAP)
         return Mend(" ".join(advice))
 
@@ -112,16 +110,6 @@ def _fate_of_its_data(it: Subject) -> Iterator[str]:
         yield "It uses a folder of its node (hostPath), so a pod on another node begins without the data there."
     elif not disks and all(volume.keys() & _OF_ONE_POD for volume in volumes):
         yield "It has no persistent volume, so each deletion, drain and rollout loses all data that its pod holds."
-
-
-def _stops_its_pod_first(workload: Workload) -> bool:
-    update = (workload.spec.get("strategy") or {}).get("rollingUpdate") or {}
-    return views.int_or_percent(update.get("maxUnavailable", 0), workload.replicas, False) > 0
-
-
-def _overlaps(workload: Workload) -> bool:
-    update = (workload.spec.get("strategy") or {}).get("rollingUpdate")
-    return update is not None and update.get("maxSurge") not in (0, "0%")
 
 
 class NoController(Kind):

@@ -21,7 +21,7 @@ def _stopped_all_first(case: Case, strategy: str) -> bool:
         return False
     if workload.replicas == 1 and case.nature:
         return False  # it is right that such a workload stops its pod first
-    return bool(workload.spec["strategy"]["type"] == strategy)
+    return bool(workload.strategy["type"] == strategy)
 
 
 def _one_by_one(it: Subject, advice: str, condition: str = "") -> Mend:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import math
 import re
 
 from cluster._kubernetes.api.meta import Object
-from cluster._survive.application.model import pre_stop_hook, pre_stop_sleep
+from cluster._survive.application.pod_timing import hook_of, pre_stop_sleep
 from cluster._survive.application.setup import LAG
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
@@ -19,12 +20,8 @@ _FIRST_WITH_SLEEP = 30
 """The minor version of Kubernetes from which a hook can sleep without a program in the image."""
 
 
-def _grace(it: Subject) -> int:
-    return int(it.workload.pod["terminationGracePeriodSeconds"])
-
-
 def _is_cut_short(it: Subject) -> bool:
-    return LAG < pre_stop_sleep(it.container) and _grace(it) < pre_stop_sleep(it.container)
+    return LAG < pre_stop_sleep(it.container) and it.workload.grace_period() < pre_stop_sleep(it.container)
 
 
 def _why_no_sleep(it: Subject) -> str:
@@ -40,12 +37,12 @@ def _sleeping(it: Subject, advice: str, seconds: int) -> Mend:
     if why := _why_no_sleep(it):
         return Mend.withheld(advice, why)
     hook = {"lifecycle": {"preStop": {"sleep": {"seconds": seconds}}}}
-    hasty = [container for container in it.workload.containers if not pre_stop_hook(container)]
+    hasty = [container for container in it.workload.containers if not hook_of(container, "preStop")]
     if not hasty:
         return Mend.withheld(advice, "it would have to change a hook of yours")
     pod: Object = {"containers": [{"name": container["name"], **hook} for container in hasty]}
-    if _grace(it) < _USUAL_GRACE:  # the sleep counts against it, and the program must keep its own time
-        pod["terminationGracePeriodSeconds"] = _grace(it) + seconds
+    if it.workload.grace_period() < _USUAL_GRACE:  # the sleep counts against it, and the program must keep its own time
+        pod["terminationGracePeriodSeconds"] = it.workload.grace_period() + seconds
     cost = f"Each pod takes {seconds} s longer to end, and the hook needs Kubernetes 1.{_FIRST_WITH_SLEEP}. {ROLLS_OUT}"
     return Mend(advice, (it.pod_patch(pod),), cost=cost)
 
@@ -73,7 +70,7 @@ class NoGracefulShutdown(Kind):
             return Mend.withheld(advice, it.nature.sign)
         if _is_cut_short(it):
             return self._longer_grace(it)
-        if pre_stop_hook(it.container):
+        if hook_of(it.container, "preStop"):
             advice = f"Unless your preStop hook waits already, let it begin with a sleep of {PRE_STOP} s."
             return Mend.withheld(advice, "it would have to change a hook of yours")
         advice = f"Go on serving for {PRE_STOP} s with a preStop hook. A cloud's load balancer that sends to the pods "
@@ -83,7 +80,7 @@ class NoGracefulShutdown(Kind):
         advice = "Give the pods a grace period that is longer than their preStop hook, which it cuts short."
         if why := it.why_not_restart():
             return Mend.withheld(advice, why)
-        grace = max(_USUAL_GRACE, 2 * pre_stop_sleep(it.container))
+        grace = max(_USUAL_GRACE, math.ceil(2 * pre_stop_sleep(it.container)))
         cost = f"A pod may take {grace} s to end. {ROLLS_OUT}"
         return Mend(advice, (it.pod_patch({"terminationGracePeriodSeconds": grace}),), cost=cost)
 
@@ -111,4 +108,4 @@ class SidecarEndsFirst(Kind):
 
     def mend(self, it: Subject) -> Mend:
         advice = "Let it wait too, or make it an init container with `restartPolicy: Always`, which ends last."
-        return _sleeping(it, advice, min(max(PRE_STOP, pre_stop_sleep(it.container)), _USUAL_GRACE))
+        return _sleeping(it, advice, min(max(PRE_STOP, math.ceil(pre_stop_sleep(it.container))), _USUAL_GRACE))

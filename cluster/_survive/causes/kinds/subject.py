@@ -70,7 +70,7 @@ class Subject:
     @property
     def floating_image(self) -> str:
         """An image of which each new pod may pull another release, or ""."""
-        return next((container["image"] for container in self.workload.containers if _is_floating(container)), "")
+        return next((each["image"] for each in self.workload.lasting_containers if _is_floating(each)), "")
 
     def patch(self, spec: Object, ref: Ref | None = None) -> Object:
         ref = ref or self.ref

@@ -62,7 +62,7 @@ class ServiceLeadsNowhere(Kind):
 
     def _at_selector(self, reading: Reading, service: Service) -> Mistake | None:
         application, namespace, selector = reading.application, service.ref.namespace, service.spec["selector"]
-        if application.selected_by({"matchLabels": selector}, namespace):
+        if application.behind(service.ref):
             return None  # the pods are those of a Job, or of a workload without replicas
         if _may_be_made_elsewhere(application, namespace) or "statefulset.kubernetes.io/pod-name" in selector:
             return None
