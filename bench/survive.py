@@ -20,8 +20,10 @@ from bench.boot import LAUNCH
 from bench.rows import Options, Row, missing, row
 from cluster._base.errors import UsageError
 from cluster._survive.command.request import survive
-from cluster._survive.report import records, wording
+from cluster._survive.report.formats import json_data
 from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import report_of
+from cluster._survive.report.sentences.verdict import headline
 from cluster._world.proc.sandbox import support
 
 PARTS = ("sim", "copies", "variants", "containers")
@@ -99,7 +101,8 @@ def _twice(folder: Path, *, are_alike: bool) -> tuple[_Timing, _Timing]:
     first = _measure([_write_copies(MANIFESTS, folder, are_alike=are_alike)], "sim", home)
     changed = [_write_copies(MANIFESTS, folder, more_pods=1, are_alike=are_alike)]
     again, fresh = _measure(changed, "sim", home), _measure(changed, "sim", _empty(folder))
-    if records.to_data(replace(again.answer, folder=fresh.answer.folder)) != records.to_data(fresh.answer):
+    repeated = replace(again.answer, folder=fresh.answer.folder)
+    if json_data.to_data(report_of(repeated)) != json_data.to_data(report_of(fresh.answer)):
         raise UsageError("the second answer differs from a fresh one", place="bench survive", remedy="report this")
     return first, again
 
@@ -141,7 +144,7 @@ def _measure(manifests: Sequence[Path], world: str, folder: Path) -> _Timing:
     whole = time.monotonic() - began
     problems = [cell.problem for cells in answer.table.values() for cell in cells.values() if cell.problem]
     if problems or not steps:
-        text = f"a run showed nothing: {problems[0]}" if problems else wording.headline(answer)
+        text = f"a run showed nothing: {problems[0]}" if problems else headline(answer)
         raise UsageError(text, place="bench survive", remedy="measure on an idle machine")
     return _Timing(whole, steps[0] - began, answer)
 

@@ -119,6 +119,7 @@ SURVIVE_VALUES = (
     "cluster._survive.refusals",
     *API,
 )
+REPORT_VALUES = tuple(f"cluster._survive.report.{name}" for name in ("entrances", "harm_text", "model", "result"))
 TRIAL_SHELLS = ("answer_folder", "cache", "job", "pool_executor")
 READS_MANIFESTS = ("cluster._entrances.admin.objects",)
 RUNS_CLUSTERS = ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY)
@@ -361,6 +362,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._survive.patches": up_to("causes"),
     "cluster._survive.patches.mend_chart": (*up_to("patches"), *READS_MANIFESTS),
     "cluster._survive.report": up_to("patches"),
+    "cluster._survive.report.sentences": (*up_to("causes"), *REPORT_VALUES),
+    "cluster._survive.report.formats": (*up_to("causes"), *REPORT_VALUES),
     "cluster._survive.command": (*up_to("report"), *RUNS_CLUSTERS),
     "cluster._entrances.testing": (
         "cluster._entrances.admin",
@@ -898,6 +901,8 @@ def test_a_planted_import_of_the_command_line_is_found(where, line):
         ("cluster/_survive/trials/pool_executor.py", "from cluster._survive import causes"),
         ("cluster/_survive/trials/harm.py", "from cluster._experiments import execution"),
         ("cluster/_survive/causes/diagnosis.py", "from cluster._experiments import campaign"),
+        ("cluster/_survive/report/formats/page.py", "from cluster._survive.report import sentences"),
+        ("cluster/_survive/report/sentences/verdict.py", "from cluster._survive.report import formats"),
         ("cluster/_survive/report/gate.py", "from cluster._entrances import admin"),
         ("cluster/_experiments/execution/nemesis/ambush/__init__.py", "from cluster._survive import trials"),
         ("cluster/_entrances/admin/runs.py", "from cluster._survive import trials"),

@@ -1,9 +1,12 @@
-"""Puts lists of names into a sentence."""
+"""Groups names, and puts lists of them into a sentence."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import TypeVar
 
+_Item = TypeVar("_Item")
+_Key = TypeVar("_Key")
 _MOST_NAMED = 3
 
 
@@ -14,3 +17,14 @@ def listed(names: Sequence[str]) -> str:
     if len(names) < 2:
         return "".join(names)
     return f"{', '.join(names[:-1])} and {names[-1]}"
+
+
+def grouped(items: Iterable[_Item], key: Callable[[_Item], _Key]) -> dict[_Key, list[_Item]]:
+    groups: dict[_Key, list[_Item]] = {}
+    for item in items:
+        groups.setdefault(key(item), []).append(item)
+    return groups
+
+
+def distinct(items: Iterable[_Item]) -> list[_Item]:
+    return list(dict.fromkeys(items))

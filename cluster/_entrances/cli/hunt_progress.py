@@ -26,8 +26,10 @@ from cluster._experiments.campaign.result import Outcome, Result
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.hunt.catalogue import Scope
 from cluster._experiments.scenario.model import Scenario
-from cluster._survive.report import records, wording
+from cluster._survive.report.formats import json_data
 from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import report_of
+from cluster._survive.report.sentences.verdict import WORDS, headline
 
 _UNTESTED_LISTED = 10
 
@@ -123,7 +125,7 @@ class _Printer(ProgressPrinter):
 
     def summary(self) -> None:
         if self.survival is not None:
-            self.say(f"\nyour Services: {wording.WORDS[self.survival.outcome]}  {wording.headline(self.survival)}")
+            self.say(f"\nyour Services: {WORDS[self.survival.outcome]}  {headline(self.survival)}")
         self.say("\n".join(_lines(self._hunt, self._replay, brief=self._brief, of_manifests=self._of_manifests)))
 
     def chosen(self, number: int, finding: Finding) -> None:
@@ -212,7 +214,7 @@ def _data(
     hunt: Hunt, options: CampaignOptions, minimals: Mapping[str, Minimal], survival: Survival | None
 ) -> dict[str, Any]:
     tally, seed, outcome = hunt.statistics, hunt.doubtful_seed, _outcome(hunt, survival)
-    doubt = hunt.doubt if hunt.doubt or survival is None else wording.headline(survival)
+    doubt = hunt.doubt if hunt.doubt or survival is None else headline(survival)
     findings = [
         {
             "kind": each.kind,
@@ -227,7 +229,7 @@ def _data(
     common = {name: value for name, value in tally.data().items() if name not in ("seeds", "checks", "failures")}
     return common | {
         "outcome": outcome,
-        "survive": None if survival is None else records.to_data(survival),
+        "survive": None if survival is None else json_data.to_data(report_of(survival)),
         "reason": doubt if outcome == "unknown" else "",
         "replay": options.replay(seed) if outcome == "unknown" and seed is not None else "",
         "notes": list(hunt.scope.notes),

@@ -17,8 +17,10 @@ from cluster._survive.application.options import FAIL_ON
 from cluster._survive.command.answer_files import JSON, MARKDOWN, PAGE, SARIF
 from cluster._survive.command.request import survive
 from cluster._survive.command.settings import NAME, schema
-from cluster._survive.report import layout, records, screen, wording
+from cluster._survive.report.formats import json_data, terminal
+from cluster._survive.report.harm_text import step_text
 from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import report_of
 from cluster._survive.sources.own_files import JUNIT
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.faults import FAULTS
@@ -94,14 +96,17 @@ def survive_command(paths: tuple[str, ...], folder: str | None, output: str, det
     flags["judge"] = ["sh", "-c", flags["judge"]] if flags["judge"] else []
     given = {name: value for name, value in flags.items() if value is not None}
     survival = survive(*paths, out=folder, on_progress=show_progress, **given)
-    print(out.to_json(records.to_data(survival)) if output == "json" else describe(survival, details=details))
+    if output == "json":
+        print(out.to_json(json_data.to_data(report_of(survival))))
+    else:
+        print(describe(survival, details=details))
     if flags["init"]:
         print(f"{NAME} holds what was assumed. Correct it, and keep it with your manifests.", file=sys.stderr)
     return survival.status
 
 
 def show_progress(step: Step) -> None:
-    print(wording.step_text(step), file=sys.stderr, flush=True)
+    print(step_text(step), file=sys.stderr, flush=True)
 
 
 def describe(survival: Survival, *, details: bool = False) -> str:
@@ -123,5 +128,6 @@ def describe(survival: Survival, *, details: bool = False) -> str:
         if diff.file in survival.files_with_secrets:
             ending.append(("Note", "The diff shows a secret value, because git needs that line to apply it."))
     if not details:
-        return screen.text(survival, ending, width)
-    return "\n".join([layout.text(survival, path, command, width), "", *(f"{label}: {text}" for label, text in ending)])
+        return terminal.screen(report_of(survival), ending, width)
+    whole = terminal.details(report_of(survival), path, command, width)
+    return "\n".join([whole, "", *(f"{label}: {text}" for label, text in ending)])

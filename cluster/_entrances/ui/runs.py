@@ -42,8 +42,8 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._survive.command.background import survive_in_cluster
+from cluster._survive.report.harm_text import step_text
 from cluster._survive.report.result import Survival
-from cluster._survive.report.wording import step_text
 from cluster._survive.sources.own_files import ANSWER
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.faults import FAULTS

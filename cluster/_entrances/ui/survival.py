@@ -8,7 +8,8 @@ from typing import Any
 
 from cluster._base.formats import FIELD, check_format
 from cluster._survive.command.answer_files import JSON
-from cluster._survive.report import records, wording
+from cluster._survive.report.harm_text import MARK
+from cluster._survive.report.result import FORMAT
 from cluster._survive.trials.faults import FAULTS
 
 TITLE = "Does your application survive?"
@@ -28,7 +29,7 @@ def read_answer(folder: Path) -> dict[str, Any]:
     """Returns the result of a job, with the text of each patch. Raises UsageError for a newer format, and OSError,
     ValueError, LookupError or TypeError for a damaged file, so that no page has to cope with one."""
     data = dict(json.loads((folder / JSON).read_bytes()))
-    check_format("the answer", data.get(FIELD), records.FORMAT, str(folder / JSON))
+    check_format("the answer", data.get(FIELD), FORMAT, str(folder / JSON))
     services = list(map(str, data["services"]))
     rows = [
         {"title": str(row["title"]), "cells": [_cell(row["services"][name]) for name in services]}
@@ -48,7 +49,7 @@ def read_answer(folder: Path) -> dict[str, Any]:
 def _cell(cell: dict[str, Any]) -> dict[str, str]:
     # A Service whose pods block a drain has lost no request, but must not be green.
     is_blocking = cell["outcome"] == "unharmed" and cell["blocks"]
-    mark = wording.MARK if cell.get("assumes") else ""
+    mark = MARK if cell.get("assumes") else ""
     return {"outcome": "degraded" if is_blocking else str(cell["outcome"]), "text": f"{cell['text']}{mark}"}
 
 

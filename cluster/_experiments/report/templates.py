@@ -97,6 +97,12 @@ def _environment() -> jinja2.Environment:
     return environment
 
 
+@cache
+def of_package(package: str, name: str) -> jinja2.Template:
+    """Returns a template of another package, with the same escaping and filters as those in assets/."""
+    return _environment().from_string((resources.files(package) / name).read_text("utf-8"))
+
+
 def render(name: str, values: Mapping[str, Any]) -> str:
     return "".join(render_in_pieces(name, values))
 

@@ -5,8 +5,11 @@ from __future__ import annotations
 from dataclasses import fields
 
 from cluster._experiments.report import templates
-from cluster._survive.report import result, wording
-from cluster._survive.trials.cells import Cell
+from cluster._survive.report import result
+from cluster._survive.report.harm_text import colour_of, marked_text
+from cluster._survive.report.model import HEADINGS
+from cluster._survive.report.sentences import report_of
+from cluster._survive.report.sentences.verdict import WORDS, headline
 from cluster._survive.trials.faults import FAULTS
 
 _COLOURS = {"unharmed": "ok", "degraded": "unknown", "down": "fail", "unknown": "c8", "not tried": ""}
@@ -25,22 +28,15 @@ class Survival(result.Survival):
         return cls(**{each.name: getattr(values, each.name) for each in fields(values)})
 
     def __repr__(self) -> str:
-        return f"<Survival {self.outcome}: {wording.headline(self)}>"
+        return f"<Survival {self.outcome}: {headline(self)}>"
 
     def _repr_html_(self) -> str:
-        rows = [(FAULTS[fault].title, list(map(_cell, row.values()))) for fault, row in self.table.items()]
-        head = _COLOURS[self.outcome], wording.WORDS[self.outcome], wording.headline(self)
-        findings = [_finding(self, finding) for finding in self.findings]
-        remarks = list(wording.remarks(self))
-        return templates.for_notebook("survival", *head, list(self.services), rows, findings, remarks, self.folder)
-
-
-def _cell(cell: Cell) -> tuple[str, str]:
-    # A Service whose pods block a drain has lost no request, but must not be green.
-    outcome = "degraded" if cell.outcome == "unharmed" and cell.harm else cell.outcome
-    return _COLOURS[outcome], wording.marked_text(cell)
-
-
-def _finding(survival: result.Survival, finding: result.Finding) -> tuple[str, dict[str, str]]:
-    kind = {} if finding.is_flaw else {"Kind": wording.HEADINGS[finding.category]}
-    return finding.sentence, kind | dict(wording.details(survival, finding, str, str))
+        report, rows, findings = report_of(self), [], []
+        for fault, row in self.table.items():
+            cells = [(_COLOURS[colour_of(cell)], marked_text(cell)) for cell in row.values()]
+            rows.append((FAULTS[fault].title, cells))
+        for entry in report.entries:
+            kind = {} if entry.finding.is_flaw else {"Kind": HEADINGS[entry.finding.category]}
+            findings.append((entry.finding.sentence, {**kind, **entry.details}))
+        head = _COLOURS[self.outcome], WORDS[self.outcome], report.headline, list(self.services)
+        return templates.for_notebook("survival", *head, rows, findings, report.remarks, self.folder)

@@ -7,8 +7,9 @@ import os
 from pathlib import Path
 from urllib.parse import quote
 
-from cluster._survive.report import layout, page, records, sarif
+from cluster._survive.report.formats import json_data, junit, markdown, page, sarif
 from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import report_of
 from cluster._survive.sources import kustomizations
 from cluster._survive.sources.own_files import ANSWER, JUNIT
 from cluster._survive.trials.answer_folder import AnswerFolder
@@ -19,12 +20,13 @@ _PUBLIC = 0o644
 
 def write(survival: Survival, folder: AnswerFolder) -> None:
     """Writes an answer that has passed the filter. The JSON comes last, since it marks the answer as finished."""
+    report = report_of(survival)
     texts = {
-        JUNIT: records.junit(survival),
-        MARKDOWN: layout.markdown(survival),
-        PAGE: page.render(survival),
-        SARIF: json.dumps(sarif.to_sarif(survival, _locate), indent=1) + "\n",
-        JSON: json.dumps(records.to_data(survival), indent=1) + "\n",
+        JUNIT: junit.render(report),
+        MARKDOWN: markdown.render(report),
+        PAGE: page.render(report),
+        SARIF: json.dumps(sarif.to_sarif(report, _locate), indent=1) + "\n",
+        JSON: json.dumps(json_data.to_data(report), indent=1) + "\n",
     }
     for name, text in texts.items():
         folder.write(name, text, _PUBLIC)

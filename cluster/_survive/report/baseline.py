@@ -11,9 +11,8 @@ from cluster._base.formats import FIELD, check_format
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import names_of
 from cluster._survive.phrases import listed
-from cluster._survive.report import records
 from cluster._survive.report.entrances import chains_from
-from cluster._survive.report.result import Role
+from cluster._survive.report.result import FORMAT, Role
 from cluster._survive.trials.harm import Harm
 
 _AGAIN = "make it again from the earlier manifests, with the same options"
@@ -66,7 +65,7 @@ class Baseline:
 def read(data: Any, place: str) -> Baseline:
     """Takes what a `survive.json` holds. Raises UsageError if it is something else, or of a newer format."""
     try:
-        check_format("the answer", data[FIELD], records.FORMAT, place)
+        check_format("the answer", data[FIELD], FORMAT, place)
         return _baseline(data, place)
     except UsageError as error:
         raise UsageError(error.args[0], place=place, remedy=error.remedy) from None  # its status 1 would mean "down"

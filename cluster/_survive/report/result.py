@@ -16,6 +16,9 @@ from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.grounds import CALLS, ENTRANCES, Assumption, Ground
 from cluster._survive.trials.harm import Harm
 
+FORMAT = 1
+"""The version of `survive.json`."""
+
 
 @dataclass(frozen=True, slots=True)
 class Finding:
@@ -52,6 +55,10 @@ class Finding:
     full_id: str = ""
     services: tuple[str, ...] = ()
     value: str = ""
+
+    @property
+    def patch_helped(self) -> bool:
+        return self.proof is not None and self.proof.helped is True
 
     @property
     def spellings(self) -> set[str]:

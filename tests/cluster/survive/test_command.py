@@ -14,8 +14,9 @@ import capstan
 from cluster._base.config import ClusterSpec
 from cluster._entrances.cli.main import main
 from cluster._survive.causes.kinds import CAUSES
-from cluster._survive.report import layout, records
+from cluster._survive.report.formats import junit, markdown, terminal
 from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import report_of
 from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.faults import FAULTS
@@ -183,7 +184,7 @@ def test_text_from_the_application_stays_text():
     survival = Survival(
         "proc", 10.0, False, {"web": hostile}, {"kill": {"web": Cell(problem=hostile)}}, (), {}, (hostile,)
     )
-    page = layout.markdown(survival)
+    page = markdown.render(report_of(survival))
     assert not re.search(r"(?<!\\)[<\[]|\x1b|^# ", page, re.MULTILINE)
-    assert "\x1b" not in layout.text(survival, str, str)
-    assert "<img src=x>" in ElementTree.fromstring(records.junit(survival)).find("*/*/error").get("message")
+    assert "\x1b" not in terminal.details(report_of(survival), str, str)
+    assert "<img src=x>" in ElementTree.fromstring(junit.render(report_of(survival))).find("*/*/error").get("message")

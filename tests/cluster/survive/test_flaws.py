@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster._survive.report import wording
+from cluster._survive.report.sentences.verdict import headline
 from tests.cluster.survive.applications import (
     CAREFUL,
     FLAWS,
@@ -86,7 +86,7 @@ def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
     pod = {"nodeSelector": {"kubernetes.io/hostname": "a"}, "volumes": [{"name": "keys", "hostPath": {"path": "/k"}}]}
     survival = survive(application(deployment(replicas=1, container=mounting, pod=pod), service()), tmp_path, "drain")
     assert proofs(survival) == {"one-replica": False, "one-node": None}
-    assert "patch helped" not in wording.headline(survival)
+    assert "patch helped" not in headline(survival)
 
 
 @pytest.mark.soak

@@ -17,11 +17,13 @@ from cluster._survive.application.staging import Stage
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Reading
 from cluster._survive.command import settings
-from cluster._survive.report import baseline, gate_wording, layout, page, records, sarif, screen
+from cluster._survive.report import baseline
 from cluster._survive.report.entrances import UNCALLED, roles_of, threats_to
+from cluster._survive.report.formats import json_data, junit, markdown, page, sarif, terminal
 from cluster._survive.report.gate import gate_for, is_worse
-from cluster._survive.report.groups import threats_by_chain
 from cluster._survive.report.result import Finding, Role, Survival
+from cluster._survive.report.sentences import report_of
+from cluster._survive.report.sentences.threats import threats_by_chain
 from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
@@ -49,7 +51,7 @@ def answer(*found, services=("web", "db"), before=None, roles=None, **options):
     survival = Survival(
         "sim", 10.0, False, dict.fromkeys(services, "GET /"), table, tuple(findings), {}, (), roles=roles
     )
-    earlier = None if before is None else baseline.read(records.to_data(before), "old.json")
+    earlier = None if before is None else baseline.read(json_data.to_data(report_of(before)), "old.json")
     survival = replace(survival, threats=threats_to(roles, findings, "sim"))
     return replace(survival, gate=gate_for(survival, Options(**options), earlier))
 
@@ -68,9 +70,9 @@ def test_what_the_baseline_knows_passes_and_a_new_flaw_fails_without_any_outage(
     assert standings(answer(LONE_DB, before=before)) == ({"single-instance/db": "known"}, 0)
     now = answer(LONE_DB, HASTY_WEB, before=before)
     assert standings(now) == ({"single-instance/db": "known", "no-graceful-shutdown/web": "new"}, 1)
-    assert [case.get("name") for case in ElementTree.fromstring(records.junit(now)).findall("*/*[failure]")] == [
-        "no-graceful-shutdown/web"
-    ]
+    assert [
+        case.get("name") for case in ElementTree.fromstring(junit.render(report_of(now))).findall("*/*[failure]")
+    ] == ["no-graceful-shutdown/web"]
     assert answer(LONE_DB, HASTY_WEB, before=before, fail_on="down").status == 0
 
 
@@ -86,7 +88,9 @@ def test_a_new_finding_shows_the_harm_that_is_new():
     before = answer(("one-replica", "db", "power", down(360)))
     now = answer(LONE_DB, ("single-instance", "db", "rollout", down(13)))
     both = replace(now.findings[0], incidents=tuple(finding.incidents[0] for finding in now.findings))
-    gate = gate_for(replace(now, findings=(both,)), Options(), baseline.read(records.to_data(before), "old.json"))
+    gate = gate_for(
+        replace(now, findings=(both,)), Options(), baseline.read(json_data.to_data(report_of(before)), "old.json")
+    )
     assert [(each.word, each.incident.fault) for each in gate.standings] == [("new", "rollout")]
     assert gate.mended == ()
 
@@ -122,7 +126,7 @@ def test_an_accepted_risk_hides_no_other_finding_and_no_longer_outage():
 
 def test_an_accepted_risk_that_has_gone_is_named_with_its_place_and_fails_nothing():
     survival = answer(HASTY_WEB, accepted=(Accepted("no-graceful-shutdown/wbe", "soon", "survive.yaml:4"),))
-    (warning,) = gate_wording.warnings(survival.gate)
+    (warning,) = report_of(survival).warnings
     assert re.match(r"survive.yaml:4: .* Remove the entry .* did you mean 'no-graceful-shutdown/web'", warning)
     assert survival.status == 0
 
@@ -156,7 +160,7 @@ def wired(web=(), db="", **more):
 def test_a_known_outage_is_worse_if_it_newly_reaches_an_entrance(before, now, said, accepted):
     survival = answer(LONE_DB, before=answer(LONE_DB, **before), accepted=accepted, **now)
     assert survival.status == bool(said)
-    assert gate_wording.standing_text(survival.gate.standings[0], survival.gate).endswith(said)
+    assert report_of(survival).entries[0].gate.endswith(said)
 
 
 def test_another_service_for_the_same_pods_makes_nothing_worse():
@@ -164,12 +168,12 @@ def test_another_service_for_the_same_pods_makes_nothing_worse():
     (finding,) = now.findings
     incidents = (*finding.incidents, replace(finding.incidents[0], service="stats"))
     now = replace(now, findings=(replace(finding, incidents=incidents, services=("db", "stats")),))
-    earlier = baseline.read(records.to_data(answer(LONE_DB, **wired())), "old.json")
+    earlier = baseline.read(json_data.to_data(report_of(answer(LONE_DB, **wired()))), "old.json")
     assert [standing.word for standing in gate_for(now, Options(), earlier).standings] == ["known"]
 
 
 def test_a_finding_is_not_mended_by_a_new_name_or_because_the_patch_that_showed_it_is_not_tried():
-    data = records.to_data(answer(LONE_DB, HASTY_WEB))
+    data = json_data.to_data(report_of(answer(LONE_DB, HASTY_WEB)))
     data["findings"][0] |= {"id": "single-instance/old", "fullId": "single-instance/old.default"}
     data["findings"][1]["incidents"][0]["behind"] = ["one-replica"]
     gate = gate_for(answer(LONE_DB), Options(), baseline.read(data, "old.json"))
@@ -209,11 +213,11 @@ def test_an_entrance_is_judged_by_its_own_limit_and_not_cleared_of_what_was_not_
     (threat,) = threats_to(survival.roles, survival.findings, "sim", {"web": 10.0, "db": 600.0})
     assert threat.chain == ("web", "db")
     survival = answer(roles={"web": Role("web.default", "a route", unasked=("cache",)), "db": Role("db.default")})
-    assert "But nothing is known of cache" in next(gate_wording.entrance_lines(survival))
+    assert "But nothing is known of cache" in report_of(survival).entrances[0]
 
 
 def test_an_answer_of_the_first_release_is_a_baseline():
-    data = records.to_data(answer(LONE_DB))
+    data = json_data.to_data(report_of(answer(LONE_DB)))
     del data["roles"], data["findings"][0]["id"], data["findings"][0]["fullId"]
     survival = answer(LONE_DB)
     assert gate_for(survival, Options(), baseline.read(data, "old.json")).standings[0].word == "known"
@@ -231,7 +235,7 @@ def test_an_answer_of_the_first_release_is_a_baseline():
 )
 def test_a_baseline_that_does_not_fit_is_refused(change, said):
     with pytest.raises(UsageError, match=f"old.json: .*{said}") as raised:
-        baseline.read(records.to_data(answer()) | change, "old.json").check_fits(
+        baseline.read(json_data.to_data(report_of(answer())) | change, "old.json").check_fits(
             application(deployment(), service()), "sim", ["kill"]
         )
     assert raised.value.status == 2
@@ -243,7 +247,9 @@ def test_thirty_services_with_every_cause_fit_on_one_screen():
     for before in (None, answer(*found[20:], LONE_DB, services=[*names, "db"])):
         survival = replace(answer(*found[:30], services=names, before=before), notes=("A long note. " * 30,) * 9)
         for width in (80, 120):
-            lines = screen.text(survival, [("Page", "survive.html"), ("Mend", "git apply")], width).splitlines()
+            lines = terminal.screen(
+                report_of(survival), [("Page", "survive.html"), ("Mend", "git apply")], width
+            ).splitlines()
             assert lines[0].startswith("DOWN" if before is None else "FAILS")
             assert len(lines) <= 60
 
@@ -252,8 +258,8 @@ def test_the_page_and_sarif_keep_the_users_text_as_text():
     hostile = "<script>[a](b)</script>"
     survival = answer(LONE_DB, HASTY_WEB, accepted=(Accepted("single-instance", hostile, "survive.yaml:4"),))
     survival = replace(survival, findings=tuple(replace(each, sentence=hostile) for each in survival.findings))
-    assert "<script" not in page.render(survival) + layout.markdown(survival).replace("\\<", "")
-    accepted, other = sarif.to_sarif(survival, lambda place: ("app.yaml", 3))["runs"][0]["results"]
+    assert "<script" not in page.render(report_of(survival)) + markdown.render(report_of(survival)).replace("\\<", "")
+    accepted, other = sarif.to_sarif(report_of(survival), lambda place: ("app.yaml", 3))["runs"][0]["results"]
     assert (accepted["level"], accepted["suppressions"][0]["justification"]) == ("note", hostile)
     assert other["message"]["text"].startswith("<script>\\[a\\](b)")
     assert other["partialFingerprints"] == {"capstanFinding/v1": "no-graceful-shutdown/web.default"}
@@ -296,7 +302,7 @@ def test_the_chain_that_takes_an_entrance_down_is_named_and_metrics_are_no_entra
         ("one-replica", "db", "power", down(360)), ("one-replica", "stats", "kill", down(20)), services=found
     )
     survival = replace(survival, roles=found, threats=threats_to(found, survival.findings, "sim"))
-    assert [*gate_wording.entrance_lines(survival)] == [
+    assert report_of(survival).entrances == [
         "web needs api needs db, which has one pod. When it strikes: down for 6 min*."
     ]
 
@@ -308,7 +314,7 @@ def test_chains_that_part_at_their_last_service_share_a_sentence_if_the_cause_is
     survival = answer(*found, ("no-liveness-probe", "db", "hang", down(60)), services=tuple(wiring), roles=wiring)
     chains = [[threat.chain for threat in group] for group in threats_by_chain(survival)]
     assert chains == [[("web", "cart"), ("web", "mail")], [("web", "db")]]
-    assert len([*gate_wording.entrance_lines(survival)]) == 2
+    assert len(report_of(survival).entrances) == 2
 
 
 def test_workloads_that_can_affect_each_other_stay_in_one_part():

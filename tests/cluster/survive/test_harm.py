@@ -13,8 +13,11 @@ from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.patches.proofs import verdict
-from cluster._survive.report import layout, wording
+from cluster._survive.report.formats import terminal
+from cluster._survive.report.harm_text import harm_text
 from cluster._survive.report.result import Finding, Survival
+from cluster._survive.report.sentences import report_of
+from cluster._survive.report.sentences.verdict import headline
 from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.harm import Harm, Yardstick, measure, stretches
 from cluster._survive.trials.observation import Observation, PodLife, Request
@@ -31,7 +34,7 @@ def requests(failure_at, seconds=40):
 def harm(failure_at, *, withheld=False, has_pods=False, **facts):
     seen = Observation(requests={"web": requests(failure_at)}, since=1.0, **facts)
     waits = stretches(seen, default_toleration=True)
-    return wording.harm_text(measure("web", seen, Yardstick(10.0, waits, withheld, has_pods)))
+    return harm_text(measure("web", seen, Yardstick(10.0, waits, withheld, has_pods)))
 
 
 def between(first, last, kind="connection", every=1):
@@ -135,8 +138,8 @@ def test_a_wait_that_ends_never_explains_a_service_that_stays_down():
 def test_harm_without_a_known_cause_is_never_called_no_flaw():
     finding = Finding("unexplained", False, "Requests failed.", "", (), category="unexplained")
     survival = Survival("sim", 10.0, False, {"web": ""}, {"kill": {"web": Cell(Harm("down"))}}, (finding,), {}, ())
-    assert wording.headline(survival) == "web went down under the one fault tried. Some harm has no known cause."
-    assert "Harm without a known cause:" in layout.text(survival, str, str)
+    assert headline(survival) == "web went down under the one fault tried. Some harm has no known cause."
+    assert "Harm without a known cause:" in terminal.details(report_of(survival), str, str)
 
 
 def test_the_worst_phase_of_a_timer_lengthens_an_outage_but_makes_none():

@@ -9,7 +9,7 @@ from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage
 from cluster._survive.command.study import study
-from cluster._survive.report import wording
+from cluster._survive.report.harm_text import cell_text
 from cluster._survive.trials.grounds import assumed_by_harm
 from cluster._survive.trials.harm import Harm
 from tests.cluster.survive.applications import (
@@ -46,7 +46,7 @@ def causes(survival):
 
 
 def texts(survival, fault):
-    return {name.partition(".")[2]: wording.cell_text(cell) for name, cell in survival.table[fault].items()}
+    return {name.partition(".")[2]: cell_text(cell) for name, cell in survival.table[fault].items()}
 
 
 @pytest.mark.soak

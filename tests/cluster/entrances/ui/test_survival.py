@@ -7,8 +7,9 @@ import pytest
 
 from cluster._entrances.ui.runs import Runs
 from cluster._survive.causes.evidence import Proof
-from cluster._survive.report import records
+from cluster._survive.report.formats import json_data
 from cluster._survive.report.result import Finding, Survival
+from cluster._survive.report.sentences import report_of
 from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.harm import Harm
 
@@ -23,7 +24,7 @@ def write_answer(folder, text="web"):
     survival = Survival("proc", 10.0, False, {text: "GET /"}, table, (finding,), {"zone": "there is none"}, ())
     folder.mkdir(parents=True)
     (folder / "a.patch.yaml").write_text(text)
-    (folder / "survive.json").write_text(json.dumps(records.to_data(survival)))
+    (folder / "survive.json").write_text(json.dumps(json_data.to_data(report_of(survival))))
 
 
 @pytest.fixture

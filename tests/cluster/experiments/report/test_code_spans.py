@@ -3,8 +3,9 @@
 from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation.section import section
 from cluster._experiments.report.templates import with_code
-from cluster._survive.report import layout, page
+from cluster._survive.report.formats import markdown, page
 from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import report_of
 from cluster._survive.trials.cells import Cell
 
 
@@ -23,8 +24,8 @@ def test_only_the_backticks_of_our_wording_make_code():
 def test_the_answer_of_survive_shows_our_commands_as_code():
     notes = ("Run `helm dependency build` in `a*b`.yaml.", "`kubectl <b>`")
     survival = Survival("sim", 10.0, False, {"web": "web"}, {"kill": {"web": Cell(problem="`oops`")}}, (), {}, notes)
-    markdown, html = layout.markdown(survival), page.render(survival)
+    summary, html = markdown.render(report_of(survival)), page.render(report_of(survival))
     for expected in (r"Run `helm dependency build` in \`a\*b\`.yaml.", r"\`kubectl \<b\>\`", r"\`oops\`"):
-        assert expected in markdown
+        assert expected in summary
     for expected in ("Run <code>helm dependency build</code> in `a*b`.yaml.", "`kubectl &lt;b&gt;`", "`oops`"):
         assert expected in html

@@ -1,4 +1,4 @@
-"""The answer as one page in the style of a report. It has no script, and nothing of the user's objects but names."""
+"""Renders a report as one HTML page. It has no script, and nothing of the user's objects but names."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 from cluster._base.printable import printable
 from cluster._experiments.report import templates
-from cluster._survive.report import gate_wording, groups, layout, service_map, wording
-from cluster._survive.report.result import Finding, Survival
-from cluster._survive.trials.cells import Cell
+from cluster._survive.report import harm_text
+from cluster._survive.report.formats import service_map
+from cluster._survive.report.model import LABELS, Report
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.strips import Strip
 
@@ -27,43 +27,23 @@ class _Drawing:
     caption: str
 
 
-def render(survival: Survival) -> str:
-    word, sentences = gate_wording.verdict(survival)
+def render(report: Report) -> str:
+    survival = report.answer
     is_degraded = survival.gate is None and survival.outcome == "degraded" and not survival.status
-    found = groups.groups_of(survival)
-    numbers = {finding: number for number, group in enumerate(found, 1) for finding in group.findings}
-    causes: dict[tuple[str, str], list[Finding]] = {}
-    for finding in survival.findings:
-        for cell in {(each.fault, each.service) for each in finding.incidents if not each.behind}:
-            causes.setdefault(cell, []).append(finding)
     values = {
         "css": templates.style(),
+        "report": report,
         "survival": survival,
-        "word": word,
-        "sentences": sentences,
         "tone": "unknown" if is_degraded else _TONES[survival.status],
         "map": service_map.map_of(survival),
         "box_height": service_map.HEIGHT,
-        "names": groups.in_order(survival),
         "faults": FAULTS,
-        "groups": found,
-        "numbers": numbers,
-        "causes": causes,
-        "standings": dict(survival.standings),
-        "wording": wording,
-        "gate_wording": gate_wording,
-        "limits": layout.limits(survival),
-        "role_of": groups.role_of,
-        "details": lambda finding: wording.details(survival, finding, str, "capstan run {}".format),
-        "colour": _colour,
+        "labels": LABELS,
+        "numbers": {entry.finding: number for number, group in enumerate(report.groups, 1) for entry in group.entries},
+        "harms": harm_text,
         "drawn": _drawn,
     }
-    return printable(templates.render("survive.html.j2", values))
-
-
-def _colour(cell: Cell) -> str:
-    # A Service whose pods block a drain has lost no request, but must not be green.
-    return "degraded" if cell.outcome == "unharmed" and cell.harm else cell.outcome.replace(" ", "-")
+    return printable(templates.of_package("cluster._survive.report.formats", "page.html.j2").render(values))
 
 
 def _drawn(strip: Strip) -> _Drawing:
@@ -75,7 +55,7 @@ def _drawn(strip: Strip) -> _Drawing:
         answered.append(_bar(number * step, _BARS - height, step, _BARS - height if good else 0))
         ready.append(_bar(number * step, _BARS + 4 + _PODS, step, _PODS * pods / most))
     scale = _WIDTH / strip.seconds
-    caption = f"{wording.duration(strip.seconds)} of the run, in which {sum(strip.failed)} of "
+    caption = f"{harm_text.duration(strip.seconds)} of the run, in which {sum(strip.failed)} of "
     caption += f"{sum(strip.failed) + sum(strip.answered)} requests failed. "
     caption += f"Between {min(strip.ready)} and {max(strip.ready)} pods were ready."
     if strip.is_shortened:

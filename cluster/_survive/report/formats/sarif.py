@@ -1,4 +1,4 @@
-"""The findings as SARIF 2.1.0, from which a code host shows them at their lines in a pull request."""
+"""Renders the findings as SARIF 2.1.0, from which a code host shows them at their lines in a pull request."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from cluster._survive.causes.kinds import CAUSES
-from cluster._survive.report import wording
+from cluster._survive.report.model import Entry, Report
 from cluster._survive.report.result import Finding, Standing, Survival
 
 Locate = Callable[[str], tuple[str, int] | None]
@@ -14,14 +14,12 @@ Locate = Callable[[str], tuple[str, int] | None]
 _STATES = {"new": "new", "uncovered": "new", "worse": "updated", "known": "unchanged", "accepted": "unchanged"}
 
 
-def to_sarif(survival: Survival, locate: Locate) -> dict[str, Any]:
+def to_sarif(report: Report, locate: Locate) -> dict[str, Any]:
     """Leaves out the harm that no manifest prevents, since it has no line."""
-    standings = dict(survival.standings)
-    findings = [finding for finding in survival.findings if finding.category != "inherent"]
-    causes = list(dict.fromkeys(finding.cause for finding in findings))
-    results = [_result(survival, each, standings.get(each), locate) for each in findings]
-    for result in results:
-        result["ruleIndex"] = causes.index(result["ruleId"])
+    survival = report.answer
+    entries = [entry for entry in report.entries if entry.finding.category != "inherent"]
+    causes = list(dict.fromkeys(entry.finding.cause for entry in entries))
+    results = [_result(survival, entry, locate) | {"ruleIndex": causes.index(entry.finding.cause)} for entry in entries]
     driver = {"name": "capstan survive", "rules": list(map(_rule, causes))}
     invocation = {"executionSuccessful": survival.status != 2, "exitCode": survival.status}
     return {"version": "2.1.0", "runs": [{"tool": {"driver": driver}, "invocations": [invocation], "results": results}]}
@@ -32,10 +30,9 @@ def _rule(cause: str) -> dict[str, Any]:
     return {"id": cause, "shortDescription": {"text": text}}
 
 
-def _result(survival: Survival, finding: Finding, standing: Standing | None, locate: Locate) -> dict[str, Any]:
-    harm = [wording.incident_text(incident) for incident in finding.incidents[:1]]
-    ground = wording.ground_text(survival, finding.ground, finding.assumes)
-    text = " ".join(filter(None, (finding.sentence, *harm, finding.advice, ground)))
+def _result(survival: Survival, entry: Entry, locate: Locate) -> dict[str, Any]:
+    finding, standing = entry.finding, entry.standing
+    text = " ".join(filter(None, (finding.sentence, entry.worst_harm, finding.advice, entry.ground)))
     result: dict[str, Any] = {
         "ruleId": finding.cause,
         "level": _level(survival, finding, standing),

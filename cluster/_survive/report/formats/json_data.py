@@ -1,0 +1,124 @@
+"""Renders a report as the data of `survive.json`. Files are named as they lie beside it."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import Any
+
+from cluster._base.formats import FIELD
+from cluster._survive.causes.evidence import Proof
+from cluster._survive.report.harm_text import cell_text, harm_text
+from cluster._survive.report.model import Entry, Report
+from cluster._survive.report.result import FORMAT, Diff, Gate, Role, Threat
+from cluster._survive.trials.cells import Cell, Incident
+from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.harm import Harm
+
+
+def to_data(report: Report) -> dict[str, Any]:
+    survival = report.answer
+    table = [
+        {"fault": fault, "title": FAULTS[fault].title, "services": {name: _cell(cell) for name, cell in row.items()}}
+        for fault, row in survival.table.items()
+    ]
+    return {
+        FIELD: FORMAT,
+        "outcome": survival.outcome,
+        "status": survival.status,
+        "headline": report.headline,
+        "world": survival.world,
+        "on": survival.on,
+        "podNetwork": survival.pod_network,
+        "within": survival.within,
+        "strict": survival.strict,
+        "runs": survival.runs,
+        "folder": str(survival.folder),
+        "services": dict(survival.services),
+        "table": table,
+        "findings": list(map(_finding, report.entries)),
+        "roles": {name: _role(role) for name, role in survival.roles.items()},
+        "threats": list(map(_threat, survival.threats, report.threats)),
+        "limits": dict(survival.limits),
+        "gate": survival.gate and _gate(survival.gate, report.verdict),
+        "diff": survival.diff and _diff(survival.diff),
+        "untried": dict(survival.untried),
+        "assumed": survival.assumed,
+        "assumptions": {key: asdict(assumption) for key, assumption in survival.assumptions.items()},
+        "leftDown": list(survival.left_down),
+        "workloads": dict(survival.workloads),
+        "files": dict(survival.files),
+        "filesWithSecrets": list(survival.files_with_secrets),
+        "notes": list(survival.notes),
+        "remarks": list(report.remarks),
+    }
+
+
+def _harm(harm: Harm) -> dict[str, Any]:
+    figures = {"share": round(harm.share, 3), "seconds": round(harm.seconds, 2), "silence": round(harm.silence, 2)}
+    facts = {"failed": harm.failed, "recovered": harm.recovered, "blocks": harm.blocks}
+    facts |= {"keptConnections": harm.is_of_kept, "exitStatus": harm.exit_status}
+    return {"outcome": harm.outcome, "text": harm_text(harm), **figures, **facts}
+
+
+def _cell(cell: Cell) -> dict[str, Any]:
+    measured = {} if cell.harm is None else _harm(cell.harm)
+    known: dict[str, Any] = {"ground": cell.ground, "assumes": list(cell.assumes)}
+    known["mended"] = None if cell.mended is None else _harm(cell.mended)
+    return measured | known | {"outcome": cell.outcome, "text": cell_text(cell), "problem": cell.problem}
+
+
+def _incident(incident: Incident) -> dict[str, Any]:
+    names = {"service": incident.service, "fault": incident.fault, "moment": incident.moment}
+    lists = {"behind": list(incident.behind), "assumes": list(incident.assumes)}
+    return names | {"scenario": incident.scenario, **lists, **_harm(incident.harm)}
+
+
+def _proof(proof: Proof, text: str) -> dict[str, Any]:
+    after = None if proof.after is None else _harm(proof.after)
+    runs = {"before": _incident(proof.before), "after": after, "scenario": proof.scenario, "beside": list(proof.beside)}
+    runs["rest"] = list(proof.rest)
+    return {"helped": proof.helped, "text": text, **runs, "problem": proof.problem}
+
+
+def _finding(entry: Entry) -> dict[str, Any]:
+    finding = entry.finding
+    names: tuple[str, ...] = ("cause", "sentence", "advice", "workload", "object", "field", "place", "patch")
+    names += ("category", "ground", "condition", "cost", "event", "value", "id")
+    return {name: getattr(finding, name) for name in names} | {
+        "fullId": finding.full_id,
+        "isFlaw": finding.is_flaw,
+        "isFatal": finding.is_fatal,
+        "assumes": list(finding.assumes),
+        "groundText": entry.ground,
+        "mendGround": finding.mend_ground,
+        "incidents": list(map(_incident, finding.incidents)),
+        "proof": finding.proof and _proof(finding.proof, entry.proof),
+        "standing": entry.standing and entry.standing.word,
+        "fails": entry.standing and entry.standing.fails,
+    }
+
+
+def _role(role: Role) -> dict[str, Any]:
+    entrance = {"entrance": role.entrance, "isGuess": role.is_guess, "isMinor": role.is_minor}
+    calls = {"needs": list(role.needs), "ground": role.ground, "unasked": list(role.unasked)}
+    return {"fullName": role.full_name, **entrance, **calls}
+
+
+def _threat(threat: Threat, text: str) -> dict[str, Any]:
+    facts = {"chain": list(threat.chain), "finding": threat.finding, "assumes": list(threat.assumes)}
+    return {**facts, "incident": _incident(threat.incident), "text": text}
+
+
+def _gate(gate: Gate, text: str) -> dict[str, Any]:
+    better = [
+        {"service": each.service, "fault": each.fault, "before": _harm(each.before), "now": _harm(each.now)}
+        for each in gate.better
+    ]
+    stale = [{"finding": each.accepted.finding, "place": each.accepted.place} for each in gate.stale]
+    changes = {"mended": list(gate.mended), "better": better, "unasked": list(gate.unasked), "stale": stale}
+    return {"baseline": gate.baseline, "failOn": gate.fail_on, "text": text, **changes}
+
+
+def _diff(diff: Diff) -> dict[str, Any]:
+    patches = {"included": list(diff.included), "leftOut": dict(diff.left_out)}
+    return {"file": diff.file, "root": diff.root, **patches, "hasRunsOfItsOwn": diff.has_runs_of_its_own}

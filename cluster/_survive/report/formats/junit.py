@@ -1,0 +1,52 @@
+"""Renders a report as JUnit XML, with which a build fails exactly if the exit status is not 0."""
+
+from xml.etree.ElementTree import Element, SubElement, indent, tostring
+
+from cluster._base.printable import printable
+from cluster._survive.report.harm_text import cell_text
+from cluster._survive.report.model import Report
+from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.faults import FAULTS
+
+
+def render(report: Report) -> str:
+    """Returns a test case for each Service and fault. With a gate, what fails is a further case for each finding."""
+    survival, root = report.answer, Element("testsuites")
+    suite = SubElement(root, "testsuite", name="survive", time="0")
+    for fault in FAULTS:
+        if fault in survival.table or fault in survival.untried:
+            for service in survival.services:
+                _add_cell(suite, report, fault, service)
+    for entry in report.entries:
+        if entry.standing and entry.standing.fails:
+            case = SubElement(suite, "testcase", classname="gate", name=entry.finding.id, time="0")
+            failure = SubElement(case, "failure", type=entry.standing.word, message=printable(entry.finding.sentence))
+            failure.text = "\n".join(printable(f"{label}: {text}") for label, text in entry.summary.items())
+    if survival.status and suite.find("*/failure") is None and suite.find("*/error") is None:
+        case = SubElement(suite, "testcase", classname="survive", name="all faults", time="0")
+        SubElement(case, "error" if survival.status == 2 else "failure", message=printable(report.verdict))
+    for name, path in (("tests", "*"), ("failures", "*/failure"), ("errors", "*/error"), ("skipped", "*/skipped")):
+        suite.set(name, str(len(suite.findall(path))))
+    indent(root)
+    return '<?xml version="1.0" encoding="UTF-8"?>\n' + tostring(root, encoding="unicode") + "\n"
+
+
+def _add_cell(suite: Element, report: Report, fault: str, service: str) -> None:
+    survival = report.answer
+    case = SubElement(suite, "testcase", classname=service, name=FAULTS[fault].title, time="0")
+    cell = survival.table.get(fault, {}).get(service, Cell())
+    if cell == Cell():
+        SubElement(case, "skipped", message=printable(survival.untried.get(fault, "it does not concern this Service")))
+        return
+    lines = [cell_text(cell)]
+    for finding in report.table.causes.get((fault, service), ()):
+        place = f"({finding.place})" if finding.place else ""
+        lines.append(" ".join(filter(None, (finding.sentence, place, finding.advice))))
+    lines += filter(None, [cell.problem, report.table.grounds[fault, service], survival.assumed])
+    if survival.gate is None and (cell.outcome == "down" or (cell.harm and survival.strict)):
+        element = SubElement(case, "failure", type=cell.outcome, message=cell_text(cell))
+    elif cell.problem:
+        element = SubElement(case, "error", type="unknown", message=printable(cell.problem))
+    else:
+        element = SubElement(case, "system-out")
+    element.text = "\n".join(map(printable, lines))

@@ -1,0 +1,75 @@
+"""Renders a report as the summary for a pull request or a CI job."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+
+from cluster._base.printable import printable
+from cluster._experiments.report import code_spans
+from cluster._survive.report.harm_text import brief_text, marked_text
+from cluster._survive.report.model import HEADINGS, Group, Report
+from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.faults import FAULTS
+
+_MOST_COLUMNS = 5
+
+
+def render(report: Report) -> str:
+    is_brief = len(report.table.services) > _MOST_COLUMNS
+    lines = [f"## Capstan: {report.word}", "", _plain(report.verdict)]
+    lines += _section("What fails the job", _causes(group for group in report.groups if group.fails))
+    for heading, sentences in report.lists.items():
+        lines += _section(heading, _items(sentences))
+    if report.answer.table:
+        head, *rows = _brief_table(report) if is_brief else _table(report)
+        lines += ["", *(f"| {' | '.join(row)} |" for row in (head, ["---"] * len(head), *rows))]
+    for category, heading in HEADINGS.items():
+        groups = [group for group in report.groups if group.category == category and not group.fails]
+        lines += _section(heading, _causes(groups))
+    conditions = [f"Apply it only if this is true. {condition}" for condition in report.diff_conditions]
+    lines += _section("The diff", _items([*report.diff, *report.diff_omissions, *conditions]))
+    legend = report.table.brief_legend if is_brief else report.table.legend
+    lines += _section("What this rests on", _items([legend, *report.method, *report.remarks]))
+    return "\n".join(lines) + "\n"
+
+
+def _section(heading: str, lines: Sequence[str]) -> list[str]:
+    return ["", f"### {heading}", "", *lines] if lines else []
+
+
+def _items(sentences: Iterable[str]) -> list[str]:
+    return [f"- {_plain(sentence)}" for sentence in sentences]
+
+
+def _causes(groups: Iterable[Group]) -> list[str]:
+    lines = []
+    for group in groups:
+        texts = {**group.summary, "Gate": group.entries[0].gate, "ID": group.ids}
+        lines.append(f"- **{_plain(group.sentence)}**")
+        lines += [f"  - {label}: {_plain(text)}" for label, text in texts.items() if text]
+    return lines
+
+
+def _table(report: Report) -> Iterator[list[str]]:
+    yield ["", *map(_plain, report.table.services)]
+    for fault, row in report.answer.table.items():
+        yield [FAULTS[fault].title, *(_cell(row[name], marked_text(row[name])) for name in report.table.services)]
+
+
+def _brief_table(report: Report) -> Iterator[list[str]]:
+    yield ["", *report.answer.table]
+    for row in report.table.alike:
+        yield [_plain(", ".join(row.services)), *(_cell(cell, brief_text(cell)) for cell in row.cells.values())]
+
+
+def _cell(cell: Cell, words: str) -> str:
+    return f"**{_plain(words)}**" if cell.outcome == "down" else _plain(words)
+
+
+def _plain(words: str) -> str:
+    """Returns the text such that Markdown shows it as it is, and our own code in it as code."""
+    line = code_spans.changed(words, lambda text: printable(text).replace("\n", " "))
+    return "".join(f"`{text}`" if is_code else _escaped(text) for text, is_code in code_spans.pieces(line))
+
+
+def _escaped(words: str) -> str:
+    return re.sub(r"[\\`*_\[\]<>|&~$#!@]", lambda found: f"\\{found[0]}", words)

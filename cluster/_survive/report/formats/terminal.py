@@ -1,0 +1,171 @@
+"""Renders a report for the terminal: on one screen, or with every detail."""
+
+import math
+import textwrap
+from collections.abc import Mapping, Sequence
+
+from cluster._base.printable import printable
+from cluster._experiments.checkers.numbers import counted
+from cluster._survive.phrases import listed
+from cluster._survive.report.harm_text import brief_text, marked_text
+from cluster._survive.report.model import HEADINGS, Group, Naming, Report
+from cluster._survive.trials.faults import FAULTS
+
+MOST_LINES = 60
+_MOST_FOR_FAILURES, _MOST_FOR_A_LIST, _MOST_ROWS = 20, 5, 9
+_LEAST_FOR_CAUSES, _LEAST_FOR_NAMES = 4, 16
+_GAP = "   "
+_TO_COPY = ("Repeat", "Patch")
+"""The labels of the lines that are never broken."""
+
+
+def screen(report: Report, ending: Sequence[tuple[str, str]], width: int = 120) -> str:
+    """Returns what fits on a screen. `ending` has the labels and texts of the last lines, which are never broken."""
+    failing = [group for group in report.groups if group.fails]
+    others = [group for group in report.groups if not group.fails]
+    blocks = [
+        _wrapped(report.verdict, width, f"{report.word}  "),
+        _causes(failing, _MOST_FOR_FAILURES, width),
+        _list("Better:", report.better, width, 3) + _list("To look at:", report.warnings, width, 3),
+        _list("What takes an entrance down:", report.entrances, width),
+    ]
+    last = [f"{label + ':':7}{printable(text)}" for label, text in ending]
+    last += _list("Apply the diff only if this is true:", report.diff_conditions, width)
+    last += _list("", report.diff_omissions, width, 2)[1:]
+
+    def room() -> int:
+        return MOST_LINES - sum(len(block) + 1 for block in (*blocks, last) if block)
+
+    if report.answer.table:
+        blocks.append(_fitting_table(report, room() - _LEAST_FOR_CAUSES - 1, width))
+    blocks.append(_causes(others, room() - 3, width, first=len(failing) + 1))
+    remarks, rest = _fitting([_wrapped(remark, width, "", 2) for remark in report.remarks], room(), least=0)
+    if rest:
+        remarks.append(f"The page and --details have {counted(rest, 'more note')} on what limits this answer.")
+    return "\n\n".join("\n".join(block) for block in (*blocks, remarks, last) if block)
+
+
+def details(report: Report, path: Naming, command: Naming, width: int = 120) -> str:
+    blocks = [_wrapped(report.verdict, width, f"{report.word}  ")]
+    blocks += [_list(f"{heading}:", sentences, width, math.inf) for heading, sentences in report.lists.items()]
+    if report.answer.table:
+        blocks += [*_tables(report, width), _wrapped(report.table.legend, width)]
+    for category, heading in HEADINGS.items():
+        entries = [entry for entry in report.entries if entry.finding.category == category]
+        if entries and category != "flaw":
+            blocks.append([f"{heading}:"])
+        for number, entry in enumerate(entries, 1):
+            sentence = _wrapped(entry.finding.sentence, width, f"{number}. " if entry.finding.is_flaw else "-  ", 3)
+            texts = entry.details_with(path, command) | {"Gate": entry.gate, "ID": entry.finding.id}
+            blocks.append(sentence + _labelled(texts, 9, width))
+    remarks = [*report.diff, *report.diff_omissions, *report.method, *report.remarks]
+    blocks.append([line for remark in remarks for line in _wrapped(remark, width, "", 2)])
+    return "\n\n".join("\n".join(block) for block in blocks if block)
+
+
+def _wrapped(text: str, width: int, head: str = "", indent: int = 0) -> list[str]:
+    margin = " " * (indent or len(head))
+    wrapper = textwrap.TextWrapper(width, head, margin, break_long_words=False, break_on_hyphens=False)
+    return wrapper.wrap(printable(text))
+
+
+def _labelled(texts: Mapping[str, str], label_width: int, width: int) -> list[str]:
+    lines = []
+    for label, text in texts.items():
+        head = f"   {label + ':':{label_width}}"
+        lines += [head + printable(text)] if label in _TO_COPY else _wrapped(text, width, head)
+    return lines
+
+
+def _fitting(paragraphs: Sequence[list[str]], room: float, least: int = 1) -> tuple[list[str], int]:
+    """Returns the lines of the paragraphs that fit, and the number of the others. It leaves a line to mention these."""
+    lines: list[str] = []
+    for number, paragraph in enumerate(paragraphs):
+        rest = len(paragraphs) - number
+        if number >= least and len(lines) + len(paragraph) + (rest > 1) > room:
+            return lines, rest
+        lines += paragraph
+    return lines, 0
+
+
+def _list(heading: str, sentences: Sequence[str], width: int, room: float = _MOST_FOR_A_LIST) -> list[str]:
+    lines, rest = _fitting([_wrapped(sentence, width, "  ", 4) for sentence in sentences], room)
+    if rest:
+        lines.append(f"  The page has {rest} more.")
+    return [heading, *lines] if lines else []
+
+
+def _causes(groups: Sequence[Group], room: int, width: int, first: int = 1) -> list[str]:
+    """Gives each group its sentence, and as many of the first as there is room for their summaries."""
+    texts = [f"{group.label.capitalize()}: {group.sentence}" for group in groups]
+    sentences = [_wrapped(text, width, f"{number}. ") for number, text in enumerate(texts, first)]
+    shown, rest = _fitting(sentences, room)
+    ending = [f"The page has {counted(rest, 'more cause')}."] if rest else []
+    room -= len(shown) + len(ending)
+    lines = []
+    for group, sentence in zip(groups[: len(groups) - rest], sentences, strict=False):
+        summary = _summary(group, width)
+        room -= len(summary)
+        lines += sentence + summary if room >= 0 else sentence
+    return lines + ending
+
+
+def _summary(group: Group, width: int) -> list[str]:
+    if group.category == "inherent" and not group.fails:
+        return []
+    first = group.entries[0]
+    is_in_label = first.standing is not None and first.standing.word in ("new", "known")
+    return _labelled({**group.summary, "Gate": "" if is_in_label else first.gate, "ID": group.ids}, 8, width)
+
+
+def _fitting_table(report: Report, room: int, width: int) -> list[str]:
+    tables, legend = _tables(report, width), _wrapped(report.table.legend, width)
+    if len(tables) == 1 and len(tables[0]) + len(legend) <= room:
+        return tables[0] + legend
+    legend = _wrapped(report.table.brief_legend, width)
+    return _brief_table(report, width, max(2, min(_MOST_ROWS, room - len(legend) - 1))) + legend
+
+
+def _tables(report: Report, width: int) -> list[list[str]]:
+    """Returns a line for each fault. Services that do not fit beside each other continue in a further table."""
+    titles = ["", *(FAULTS[fault].title for fault in report.answer.table)]
+    tables: list[list[list[str]]] = []
+    for name in report.table.services:
+        column = [name, *(marked_text(row[name]) for row in report.answer.table.values())]
+        if not tables or _width([*tables[-1], column], _GAP) > width:
+            tables.append([titles])
+        tables[-1].append(column)
+    return [_aligned(columns, _GAP) for columns in tables]
+
+
+def _brief_table(report: Report, width: int, most: int) -> list[str]:
+    """Returns a heading and at most so many lines, each for the Services that fare alike."""
+    table, alike = report.answer.table, report.table.alike
+    shown = alike if len(alike) <= most else alike[: most - 1]
+    harmful = [fault for fault, row in table.items() if any(cell.harm or cell.problem for cell in row.values())]
+    columns = [[fault, *(brief_text(row.cells[fault]) for row in shown)] for fault in harmful or table]
+    room = max(_LEAST_FOR_NAMES, width - _width(columns, "  ") - 2)
+    lines = _aligned([["", *(_shortened(row.services, room) for row in shown)], *columns], "  ")
+    sentences = []
+    if hidden := sum(len(row.services) for row in alike[len(shown) :]):
+        sentences.append(f"The page has {counted(hidden, 'more Service')}.")
+    if harmful and (harmless := [fault for fault in table if fault not in harmful]):
+        sentences.append(f"No harm came of {listed(harmless)}.")
+    return [*lines, " ".join(sentences)] if sentences else lines
+
+
+def _width(columns: Sequence[Sequence[str]], gap: str) -> int:
+    return len(gap.join(max(column, key=len) for column in columns))
+
+
+def _aligned(columns: Sequence[Sequence[str]], gap: str) -> list[str]:
+    widths = [max(map(len, column)) for column in columns]
+    return [gap.join(map(str.ljust, row, widths)).rstrip() for row in zip(*columns, strict=True)]
+
+
+def _shortened(names: Sequence[str], room: int) -> str:
+    for count in range(len(names), 0, -1):
+        rest = f" +{len(names) - count}" if count < len(names) else ""
+        if len(words := ", ".join(names[:count]) + rest) <= room:
+            return words
+    return f"{names[0][: room - len(rest) - 2]}..{rest}"

@@ -1,0 +1,89 @@
+"""Formats one harm, for a cell of the table, a sentence or a line of progress."""
+
+from cluster._base.printable import printable
+from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.executor import Step
+from cluster._survive.trials.harm import Harm
+
+MARK = "*"
+"""This sign follows a result that rests on an assumption."""
+_MOST_IN_A_STEP = 3
+
+
+def duration(seconds: float) -> str:
+    if seconds >= 90:
+        return f"{seconds / 60:.0f} min"
+    return f"{seconds:.0f} s" if seconds >= 2 else f"{max(seconds, 0.1):.1f} s"
+
+
+def harm_text(harm: Harm) -> str:
+    if harm.exit_status is not None:
+        return f"failed with status {harm.exit_status}" if harm.exit_status else "passed"
+    parts = [_failures_text(harm)] if harm.outcome != "unharmed" else []
+    if harm.blocks:
+        parts.append(f"blocks the {harm.blocks}")
+    return "; ".join(parts) or "unharmed"
+
+
+def _failures_text(harm: Harm) -> str:
+    share = f"{max(1, round(100 * harm.share))}%"
+    if harm.is_of_kept:
+        return f"degraded, {harm.failed} failed on kept connections"
+    if not harm.recovered:
+        return "down, no recovery" if harm.share > 0.95 or not harm.failed else f"down, {share} keep failing"
+    if harm.outcome == "down":
+        return f"down for {duration(harm.silence)}"
+    return f"degraded, {share} for {duration(harm.seconds)}"
+
+
+def cell_text(cell: Cell) -> str:
+    if cell.outcome == "unknown":
+        return "unknown"
+    return "-" if cell.harm is None else harm_text(cell.harm)
+
+
+def marked_text(cell: Cell) -> str:
+    return cell_text(cell) + MARK if cell.assumes else cell_text(cell)
+
+
+def brief_text(cell: Cell) -> str:
+    """Returns a cell in one word, and its time."""
+    harm = cell.harm
+    if harm is None or cell.outcome == "unknown":
+        return "?" if cell.problem else "-"
+    if harm.exit_status:
+        words = "FAILED"
+    elif harm.outcome == "down":
+        words = f"DOWN {_compact(harm.silence)}" if harm.recovered else "DOWN"
+    elif harm.blocks:
+        words = "blocks"
+    elif harm.is_of_kept:
+        words = "resets"
+    else:
+        words = _compact(harm.seconds) if harm else "ok"
+    return words + MARK if cell.assumes else words
+
+
+def _compact(seconds: float) -> str:
+    return duration(seconds).replace(" s", "s").replace(" min", "m")
+
+
+def colour_of(cell: Cell) -> str:
+    # A Service whose pods block a drain has lost no request, but must not be green.
+    return "degraded" if cell.outcome == "unharmed" and cell.harm else cell.outcome
+
+
+def step_text(step: Step) -> str:
+    moment = f"with the patches, {step.moment}" if step.is_proof else step.moment
+    return printable(f"[{step.done}/{step.planned}] {moment}: {_result_of(step)}")
+
+
+def _result_of(step: Step) -> str:
+    if step.problem:
+        return f"unknown: {step.problem}"
+    if not step.harms:
+        return "it met nothing"
+    harmed = [f"{name} {harm_text(harm)}" for name, harm in step.harms.items() if harm]
+    if len(harmed) > _MOST_IN_A_STEP:
+        harmed[_MOST_IN_A_STEP:] = [f"{len(harmed) - _MOST_IN_A_STEP} more"]
+    return "; ".join(harmed) or "unharmed"

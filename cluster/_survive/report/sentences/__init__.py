@@ -1,0 +1,26 @@
+"""Turns an answer into its `Report`. Each module words one part of it."""
+
+from cluster._survive.report.model import Report
+from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import caveats, findings, table, threats, verdict
+
+
+def report_of(survival: Survival) -> Report:
+    entries, gate = findings.entries_of(survival), survival.gate
+    return Report(
+        survival,
+        *verdict.word_and_reason(survival),
+        headline=verdict.headline(survival),
+        table=table.table_of(survival),
+        entries=entries,
+        groups=findings.groups_of(survival, entries),
+        threats=[threats.threat_text(survival, [threat]) for threat in survival.threats],
+        entrances=list(threats.entrance_lines(survival)),
+        better=list(verdict.improvements(gate)) if gate else [],
+        warnings=list(verdict.warnings(gate)) if gate else [],
+        diff=list(caveats.diff_text(survival)),
+        diff_conditions=list(caveats.diff_conditions(survival)),
+        diff_omissions=list(caveats.diff_omissions(survival)),
+        method=list(caveats.method(survival)),
+        remarks=list(caveats.remarks(survival)),
+    )

@@ -1,0 +1,75 @@
+"""Words what the answer and its diff rest on, and what they leave out."""
+
+from collections.abc import Iterator, Sequence
+
+from cluster._experiments.report.code_spans import ours, with_commands
+from cluster._survive.phrases import distinct, grouped, listed
+from cluster._survive.report.harm_text import MARK, duration
+from cluster._survive.report.result import Survival
+from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.grounds import Ground
+from cluster._survive.trials.observation import JUDGE
+
+
+def when(fault: str) -> str:
+    return "in a rollout" if fault == "rollout" else f"when {FAULTS[fault].title}"
+
+
+def ground_text(survival: Survival, ground: Ground | None, assumes: Sequence[str]) -> str:
+    if ground == "assumed":
+        claims = [survival.assumptions[key].claim for key in assumes if key in survival.assumptions]
+        return f"Assumed: this holds if {', and if '.join(claims)}."
+    if ground == "simulated":
+        return "Simulated: only Kubernetes' own mechanisms decide that it happens."
+    return "Seen on your containers." if ground else ""
+
+
+def method(survival: Survival) -> Iterator[str]:
+    """Yields how the Services were asked and judged."""
+    asked = [name for name in survival.services if name != JUDGE]
+    for way, names in grouped(asked, survival.services.get).items():
+        yield f"The clients asked {listed(names)} by {way}."
+    limits = [f"{duration(seconds)} for {name}" for name, seconds in survival.limits.items()]
+    others = f", or {listed(limits)}" if limits else ""
+    yield f"A Service was down if it gave no answer for {duration(survival.within)} or more{others}."
+    reasons = {name: role.entrance for name, role in survival.roles.items() if role.entrance and not role.is_guess}
+    for reason, names in grouped(reasons, reasons.get).items():
+        yield f"Taken for an entrance, because {reason}: {listed(names)}."
+
+
+def remarks(survival: Survival) -> Iterator[str]:
+    """Yields what limits the answer."""
+    if survival.files_with_secrets:
+        yield f"These files contain secret values, so do not publish them: {listed(survival.files_with_secrets)}."
+    for why, faults in grouped(survival.untried, survival.untried.get).items():
+        titles = [FAULTS[fault].title for fault in faults]
+        yield with_commands(f"Not tried, because {why}: {'; '.join(titles)}.")
+    for fault, row in survival.table.items():
+        problems = dict.fromkeys(cell.problem for cell in row.values() if cell.problem)
+        for problem in problems:
+            yield f"A run showed nothing of what happens {when(fault)}: {problem}."
+    yield from map(with_commands, survival.notes)
+    if survival.assumed:
+        yield with_commands(survival.assumed)
+    for assumption in survival.assumptions.values():
+        yield ours("{} Assumed: {}. " + assumption.remedy, MARK, assumption.claim)
+
+
+def diff_text(survival: Survival) -> Iterator[str]:
+    if (diff := survival.diff) and diff.file:
+        count = "the one patch" if len(diff.included) == 1 else f"{len(diff.included)} patches"
+        proof = "were put through the faults again" if diff.has_runs_of_its_own else "give what the proofs have tried"
+        yield f"The diff has {count}. With it, your files were read again, and {proof}."
+
+
+def diff_conditions(survival: Survival) -> Iterator[str]:
+    included = survival.diff.included if survival.diff else ()
+    conditional = [finding for finding in survival.findings if finding.condition and finding.id in included]
+    for condition, findings in grouped(conditional, lambda finding: finding.condition).items():
+        yield f"For {listed(distinct(finding.workload for finding in findings))}: {condition}"
+
+
+def diff_omissions(survival: Survival) -> Iterator[str]:
+    reasons = survival.diff.left_out if survival.diff else {}
+    for reason, ids in grouped(reasons, reasons.get).items():
+        yield f"Not in the diff, because {reason}: {listed(ids)}."

@@ -1,0 +1,158 @@
+"""Words each finding, and groups the findings by their cause."""
+
+from collections.abc import Sequence
+from typing import Any, get_args
+
+from cluster._experiments.report.code_spans import ours
+from cluster._survive.causes.evidence import Proof, severity
+from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.causes.kinds.kind import Category
+from cluster._survive.phrases import distinct, grouped, listed
+from cluster._survive.report.harm_text import MARK, duration, harm_text
+from cluster._survive.report.model import LABELS, Entry, Group
+from cluster._survive.report.result import Finding, Gate, Standing, Survival
+from cluster._survive.report.sentences.caveats import ground_text
+from cluster._survive.report.sentences.table import role_of
+from cluster._survive.trials.cells import Incident
+from cluster._survive.trials.faults import FAULTS
+
+
+def entries_of(survival: Survival) -> list[Entry]:
+    standings = dict(survival.standings)
+    return [_entry(survival, finding, standings.get(finding)) for finding in survival.findings]
+
+
+def _entry(survival: Survival, finding: Finding, standing: Standing | None) -> Entry:
+    harms = _harm_sentences(finding.incidents) if finding.incidents else [""]
+    ground = ground_text(survival, finding.ground, finding.assumes)
+    proof = _proof_text(finding.proof, finding) if finding.proof else ""
+    gate = _standing_text(standing, survival.gate) if standing and survival.gate else ""
+    lines = {
+        "Where": ", ".join(filter(None, (_place_text(finding), finding.object, finding.field))),
+        "Harm": " ".join(harms),
+        "Event": finding.event,
+        "Ground": ground,
+        "Repeat": finding.incidents[0].scenario if finding.incidents else "",
+        "Mend" if finding.is_flaw else "Advice": ours(finding.advice),
+        "Patch": finding.patch,
+        "Only if": finding.condition,
+        "Cost": finding.cost,
+        "Proof": proof,
+    }
+    details = {label: text for label, text in lines.items() if text}
+    return Entry(finding, standing, _summary([finding], standing), details, harms[0], ground, proof, gate)
+
+
+def _incident_text(incident: Incident, patches: str) -> str:
+    start = f"With {patches}, when" if incident.behind else "When"
+    mark = MARK if incident.assumes else ""
+    return f"{start} {incident.moment}, {incident.service}: {harm_text(incident.harm)}{mark}."
+
+
+def _harm_sentences(incidents: Sequence[Incident]) -> list[str]:
+    worst = incidents[0]
+    sentences = [_incident_text(worst, listed(worst.behind))]
+    if faults := {incident.fault for incident in incidents} - {worst.fault}:
+        sentences.append(f"Also under: {'; '.join(FAULTS[name].title for name in FAULTS if name in faults)}.")
+    if others := distinct(incident.service for incident in incidents)[1:]:
+        sentences.append(f"It also harms {listed(others)}.")
+    return sentences
+
+
+def _place_text(finding: Finding) -> str:
+    return f"{finding.place} ({finding.value})" if finding.value else finding.place
+
+
+def _proof_text(proof: Proof, finding: Finding) -> str:
+    if proof.after is None:
+        return f"Not proved, because its run showed nothing: {proof.problem}."
+    before = proof.before
+    change = f'{before.service} went from "{harm_text(before.harm)}" to "{harm_text(proof.after)}"'
+    if proof.gain:
+        change = f"{proof.gain}, and {change}"
+    verdict = "The patch helped" if proof.helped else "The patch did NOT help"
+    if proof.helped and finding.mend_ground == "assumed":
+        verdict = "If what is assumed above is true, the patch helps"
+    if proof.beside:
+        verdict += f", together with {listed(proof.beside)}"
+    rest = f" What is left is due to {listed(proof.rest)}." if proof.rest else ""
+    return f"{verdict}: when {before.moment}, {change}.{rest}"
+
+
+def _standing_text(standing: Standing, gate: Gate) -> str:
+    """Returns what a gate makes of a finding, or "" if that goes without saying."""
+    if standing.word == "accepted" and standing.accepted:
+        return f"Accepted: {standing.accepted.reason}"
+    if standing.threat is not None:
+        entrance, *rest = chain = standing.threat.chain
+        return f"Worse: it now takes an entrance down, since {' needs '.join(chain) if rest else f'{entrance} is one'}."
+    if standing.word == "worse" and standing.accepted:
+        limit = standing.accepted.up_to
+        most = f"for up to {duration(limit)}" if limit else "as long as no Service is down"
+        return f"Worse: {standing.accepted.place} accepts it only {most}."
+    if standing.word == "worse" and standing.before is None:
+        return "Worse: the baseline has no such outage."
+    if standing.word == "worse" and standing.before is not None:
+        return f'Worse: it was "{harm_text(standing.before)}".'
+    if standing.word == "uncovered":
+        return "It shows in the place of a finding that has gone, and does no more harm."
+    return {"new": "New." if gate.baseline else "", "known": "Known."}.get(standing.word, "")
+
+
+def groups_of(survival: Survival, entries: Sequence[Entry]) -> list[Group]:
+    ranked = sorted(entries, key=lambda entry: _rank(survival, entry.finding, entry.standing))
+    return [_group(alike, survival.gate) for alike in grouped(ranked, _group_key).values()]
+
+
+def _rank(survival: Survival, finding: Finding, standing: Standing | None) -> tuple[Any, ...]:
+    """Puts first what fails the gate, then what takes an entrance down, then the rest by its harm."""
+    standing = standing or Standing("known")
+    is_old = standing.word not in ("new", "worse")
+    by_gate = not standing.fails, finding.category == "inherent", standing.word == "accepted", is_old
+    is_minor = bool(finding.services) and all(role_of(survival, name).is_minor for name in finding.services)
+    matters = finding.is_fatal or any(threat.finding == finding.id for threat in survival.threats)
+    is_hidden = any(incident.behind for incident in finding.incidents)
+    harm = severity(finding.incidents[0]) if finding.incidents else ()
+    return by_gate, is_minor, not matters, is_hidden, harm, get_args(Category).index(finding.category)
+
+
+def _group_key(entry: Entry) -> object:
+    cause = entry.finding.cause if entry.finding.object else entry.finding.sentence
+    return (cause, entry.standing.word, entry.standing.fails) if entry.standing else cause
+
+
+def _group(entries: Sequence[Entry], gate: Gate | None) -> Group:
+    findings = [entry.finding for entry in entries]
+    first, standing = findings[0], entries[0].standing
+    names = distinct(finding.workload or finding.object for finding in findings)
+    sentence = first.sentence if len(names) == 1 else f"{listed(names)} have {CAUSES[first.cause].trait}."
+    label = _gate_label(first.category, standing, gate) if standing and gate else LABELS[first.category]
+    fails = standing is not None and standing.fails
+    ids = listed([finding.id for finding in findings]) if fails else ""
+    return Group(entries, first.category, fails, label, sentence, _summary(findings, standing), ids)
+
+
+def _gate_label(category: Category, standing: Standing, gate: Gate) -> str:
+    if standing.word == "new" and not gate.baseline:
+        return LABELS[category]
+    if category == "inherent":
+        return f"{standing.word} harm" if standing.word == "worse" or standing.fails else LABELS[category]
+    return f"{standing.word} {'harm without a known cause' if category == 'unexplained' else category}"
+
+
+def _summary(findings: Sequence[Finding], standing: Standing | None) -> dict[str, str]:
+    first, advice = findings[0], findings[0].advice
+    if any(finding.advice != advice for finding in findings):
+        advice = f"For {first.workload or first.object}, as an example: {advice}"
+    if helped := [finding for finding in findings if finding.patch_helped]:
+        mark = MARK if any(finding.mend_ground == "assumed" for finding in helped) else ""
+        how_many = "" if len(helped) == len(findings) else f" for {len(helped)} of them"
+        advice += f" A patch helped{how_many}{mark}."
+    incident = standing.incident if standing and standing.incident else next(iter(first.incidents), None)
+    lines = {
+        "Harm": _incident_text(incident, "the other patches") if incident else "",
+        "Event": first.event,
+        "Where": listed(distinct(filter(None, map(_place_text, findings)))),
+        "Mend" if first.is_flaw else "Advice": ours(advice),
+    }
+    return {label: text for label, text in lines.items() if text}
