@@ -7,6 +7,7 @@ The code lies in private wings, and each wing's `__init__.py` has a map of it:
     _kubernetes     the control plane: the API's kinds, the apiserver, the controllers and the scheduler
     _containers     images, and what a simulated container does
     _experiments    scenarios, their runs, checks and reports, and the search for violations
+    _survive        what takes an application down, and the patches that mend it
     _course         the labs' grader, and nodes in any language
     _entrances      the library behind `capstan`, the command line, the live page and the gym
     _legacy         the paths and names of earlier releases

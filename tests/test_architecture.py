@@ -362,8 +362,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._survive.patches": up_to("causes"),
     "cluster._survive.patches.mend_chart": (*up_to("patches"), *READS_MANIFESTS),
     "cluster._survive.report": up_to("patches"),
-    "cluster._survive.report.sentences": (*up_to("causes"), *REPORT_VALUES),
-    "cluster._survive.report.formats": (*up_to("causes"), *REPORT_VALUES),
+    "cluster._survive.report.sentences": (*up_to("patches"), *REPORT_VALUES),
+    "cluster._survive.report.formats": (*up_to("patches"), *REPORT_VALUES),
     "cluster._survive.command": (*up_to("report"), *RUNS_CLUSTERS),
     "cluster._entrances.testing": (
         "cluster._entrances.admin",

@@ -10,7 +10,6 @@ report      words and draws the verdict
 The others make many runs:
 
 controls    repeats an experiment with one mechanism switched off, to see whether its checks can fail
-survival    puts an application through the usual faults, names the causes of harm, and proves their patches
 hunt        draws the faults of a scenario from a seed
 campaign    plays many seeds, and shrinks what they find
 failures    computes the table of single and double losses

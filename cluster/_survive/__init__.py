@@ -1,7 +1,9 @@
 """Answers "does my application survive?" by writing ordinary scenarios for it, and reading their runs.
 
-sources       reads manifests, charts, kustomize folders and running clusters
-application   what these objects mean, and the cluster that they get
+Each stage imports only those before it. `command/study.py` shows the whole way.
+
+application   what the user's objects mean, and the cluster that they get
+sources       reads these objects from manifests, charts, kustomize folders and running clusters
 trials        turns faults into runs, and measures their harm
 causes        finds why a run has done harm
 patches       tries the mends, and makes one diff of them

@@ -2,39 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from cluster._base.errors import UsageError
-from cluster._base.printable import printable
-from cluster._survive.application.model import ADDRESS, BATCH_KINDS, Application, Ref
+from cluster._survive.application.model import ADDRESS, Application, Ref
 from cluster._survive.application.options import Options
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage
-from cluster._survive.causes.evidence import Lead, leads_in
+from cluster._survive.causes.evidence import leads_in
 from cluster._survive.causes.exploration import Explorer
 from cluster._survive.causes.first_run import FirstRun, first_run
-from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.causes.outcomes import Outcome
 from cluster._survive.patches import mending
 from cluster._survive.patches.proofs import Prover
-from cluster._survive.phrases import listed
-from cluster._survive.report import entrances, findings
+from cluster._survive.report import coverage, entrances, findings, table
 from cluster._survive.report.baseline import Baseline
 from cluster._survive.report.gate import gate_for
-from cluster._survive.report.result import Diff, Finding, Survival
-from cluster._survive.trials import grounds, judging, neighbours
-from cluster._survive.trials.cells import Cell, Incident
+from cluster._survive.report.result import Finding, Survival
+from cluster._survive.trials import grounds, neighbours
+from cluster._survive.trials.cells import Incident
 from cluster._survive.trials.executor import Bench
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.observation import JUDGE
-
-ASSUMED = (
-    "The simulator runs no programs. It assumed that each answers every request at once and calls no other, so a "
-    "cell shows only what happened to that Service's own pods. It also assumed that each Service has clients, "
-    "that they leave the choice of a pod to it, and that init containers and hooks take time only to sleep."
-)
-DIFF = "mend.diff"
 
 
 def check(application: Application, options: Options, baseline: Baseline | None = None) -> None:
@@ -69,34 +59,41 @@ def study(
     outcomes = explorer.explore(setup, {name: _fitting(setup, name) for name in wanted if name not in obstacles})
     _keep_scenarios(explorer, setup, outcomes)
     leads = leads_in(setup, outcomes)
-    table = {name: _row(setup, name, outcomes, leads) for name in wanted}
+    rows = {name: table.row_of(setup, name, outcomes, leads) for name in wanted}
     of_judge = list(_findings_of_judge(explorer, setup, outcomes))
+
     prover = Prover(setup, explorer, bench, leads, outcomes, wanted)
     prover.prove()
     found = findings.findings_of(first, leads.values(), prover, bench, of_judge)
+    patched = {lead.identity.short: lead for lead in leads.values() if lead.mend.patches}
     diff = None
-    if editor is not None:
-        diff, found = _diff(first, leads.values(), found, prover, editor, bench)
-    untried, workloads, roles = _untried(table, obstacles), _accounts(first), entrances.roles_of(setup)
+    if editor is not None and patched:
+        diff, values = mending.mend(first.reading.application, patched, prover, editor, bench)
+        found = tuple(findings.at_chart_value(finding, values.get(finding.id)) for finding in found)
+
+    untried, workloads = coverage.untried_faults(rows, obstacles), coverage.workloads_of(first)
+    roles = entrances.roles_of(setup)
+    names = {ref: setup.application.services[ref].name for ref in setup.questions}
+    limits = {name: options.within_of(ref) for ref, name in names.items()}
     survival = Survival(
         options.world,
         options.within,
         options.strict,
-        _ways_of_asking(setup),
-        {name: _with_mends(setup, name, row, prover) for name, row in table.items() if name not in untried},
+        coverage.ways_of_asking(setup),
+        {name: table.with_mends(setup, name, row, prover) for name, row in rows.items() if name not in untried},
         found,
         untried,
-        (*first.notes, *explorer.notes, *_notes(setup, workloads)),
-        "" if setup.is_real else ASSUMED,
+        (*first.notes, *explorer.notes, *coverage.notes_on(setup, workloads)),
+        "" if setup.is_real else coverage.ASSUMED,
         explorer.runs,
         on=options.on,
         pod_network=options.pod_network,
         workloads=workloads,
         left_down=tuple(application.services[ref].name for ref in prover.left_down()),
         roles=roles,
-        threats=entrances.threats_to(roles, found, options.world, _all_limits(setup)),
+        threats=entrances.threats_to(roles, found, options.world, limits),
         diff=diff,
-        limits=_limits(setup),
+        limits={name: limits[name] for ref, name in names.items() if options.stated(ref).within},
     )
     made = {key: assumption for key, assumption in grounds.assumptions(setup).items() if key in survival.assumes}
     return replace(survival, assumptions=made, gate=gate_for(survival, options, baseline))
@@ -109,22 +106,6 @@ def _fitting(setup: Setup, fault: str) -> list[Ref]:
     return refs
 
 
-def _ways_of_asking(setup: Setup) -> dict[str, str]:
-    ways = {setup.application.services[ref].name: str(question) for ref, question in setup.questions.items()}
-    if setup.options.judge is not None:
-        ways[JUDGE] = "its own command"  # which may have a token among its arguments
-    return ways
-
-
-def _limits(setup: Setup) -> dict[str, float]:
-    stated = {setup.application.services[ref].name: setup.options.stated(ref).within for ref in setup.questions}
-    return {name: seconds for name, seconds in stated.items() if seconds}
-
-
-def _all_limits(setup: Setup) -> dict[str, float]:
-    return {setup.application.services[ref].name: setup.options.within_of(ref) for ref in setup.questions}
-
-
 def _findings_of_judge(explorer: Explorer, setup: Setup, outcomes: Sequence[Outcome]) -> Iterable[Finding]:
     incidents = []
     for outcome in outcomes:
@@ -132,40 +113,6 @@ def _findings_of_judge(explorer: Explorer, setup: Setup, outcomes: Sequence[Outc
             trial, scenario = outcome.trial, explorer.keep_for_judge(setup, outcome)
             incidents.append(Incident(JUDGE, trial.fault, trial.moment, harm, scenario))
     return findings.of_judge(setup.options.judge, incidents) if setup.options.judge else ()
-
-
-def _diff(
-    first: FirstRun,
-    leads: Iterable[Lead],
-    found: Sequence[Finding],
-    prover: Prover,
-    editor: mending.Editor,
-    bench: Bench,
-) -> tuple[Diff | None, tuple[Finding, ...]]:
-    """Returns the diff, and the findings with the values of charts that reach their fields."""
-    patched = {lead.identity.short: lead for lead in leads if lead.mend.patches}
-    if not patched:
-        return None, tuple(found)
-    draft, included, left_out, has_runs = mending.mend(first.reading.application, patched, prover, editor)
-    if draft is None:
-        return Diff("", "", (), left_out), tuple(found)
-    conditions = (f"{id}: {patched[id].mend.condition}" for id in included if patched[id].mend.condition)
-    preamble = "".join(f"# Only if, for {printable(text)}\n" for text in conditions)
-    bench.keep(DIFF, preamble + draft.diff)
-    located = []
-    for finding in found:
-        value = draft.values.get(finding.id)
-        located.append(replace(finding, value=value.name, place=value.place) if value else finding)
-    return Diff(DIFF, draft.root, included, left_out, has_runs), tuple(located)
-
-
-def _with_mends(setup: Setup, fault: str, row: Mapping[str, Cell], prover: Prover) -> dict[str, Cell]:
-    cells = dict(row)
-    for service in map(setup.application.services.__getitem__, setup.questions):
-        harm, strip = prover.latest.get((fault, service.ref), (None, None))
-        if harm is not None and cells[service.name].harm is not None:
-            cells[service.name] = replace(cells[service.name], mended=harm, mended_strip=strip)
-    return cells
 
 
 def _obstacle(first: FirstRun, name: str) -> str:
@@ -187,76 +134,3 @@ def _keep_scenarios(explorer: Explorer, setup: Setup, outcomes: Sequence[Outcome
         if outcome.causes or outcome.blockers:
             harms = {ref: outcome.harms[ref] for ref in outcome.causes}
             explorer.keep(setup, outcome.trial, harms, awaits_drain=bool(outcome.blockers))
-
-
-def _row(setup: Setup, fault: str, outcomes: Sequence[Outcome], leads: Mapping[Cause, Lead]) -> dict[str, Cell]:
-    own = [outcome for outcome in outcomes if outcome.trial.fault == fault]
-    row = {setup.application.services[ref].name: _cell(setup, fault, ref, own, leads) for ref in setup.questions}
-    if setup.options.judge is not None:
-        row[JUDGE] = judging.worst([outcome.judged for outcome in own])
-    return row
-
-
-def _cell(setup: Setup, fault: str, service: Ref, outcomes: Sequence[Outcome], leads: Mapping[Cause, Lead]) -> Cell:
-    own = [outcome for outcome in outcomes if service in outcome.harms]
-    problem = next((outcome.problem for outcome in own if outcome.problem), "")
-    judged = [outcome for outcome in own if not outcome.problem]
-    if not judged:
-        return Cell(None, problem)
-    shown = max(judged, key=lambda outcome: outcome.harms[service].weight)
-    worst = replace(shown.harms[service], blocks=max(outcome.harms[service].blocks for outcome in judged))
-    assumes = list(grounds.assumed_by_harm(setup, fault, service, worst))
-    for outcome in own:
-        for cause in outcome.causes.get(service, ()):
-            if outcome.harms[service].blocks:
-                assumes += leads[cause].account.assumes
-    assumes = list(dict.fromkeys(assumes))
-    ground = grounds.ground_of(setup.options.world, assumes)
-    return Cell(worst, problem, ground, tuple(assumes), shown.strips.get(service))
-
-
-def _untried(table: Mapping[str, Mapping[str, Cell]], obstacles: Mapping[str, str]) -> dict[str, str]:
-    untried = {}
-    for name, row in table.items():
-        if name in obstacles:
-            untried[name] = obstacles[name]
-        elif set(row.values()) == {Cell()}:
-            untried[name] = "no pod looked up a name" if name == "dns" else "it met nothing"
-    return untried
-
-
-def _accounts(first: FirstRun) -> dict[str, str]:
-    """Returns every object that makes pods, each with why no fault was aimed at it, or with ""."""
-    application, tried = first.reading.application, {workload.ref for workload in first.setup.workloads}
-    accounts = {}
-    for ref, _ in application.templates():
-        if ref in tried:
-            why = ""
-        elif ref in first.reading.unstarted:
-            why = "it did not start"
-        elif ref in application.workloads:
-            why = "no Service that was asked leads to it"
-        elif ref.kind in (*BATCH_KINDS, "Pod"):
-            why = "it is meant to end"
-        else:
-            why = "it has no replicas"
-        accounts[application.title_of(ref)] = why
-    return accounts
-
-
-def _notes(setup: Setup, workloads: Mapping[str, str]) -> list[str]:
-    by_reason: dict[str, list[str]] = {}
-    for title, why in workloads.items():
-        if why:
-            by_reason.setdefault(why, []).append(title)
-    notes = [f"Not struck, because {why}: {listed(titles)}." for why, titles in by_reason.items()]
-    if any(map(setup.has_keeping_clients, map(setup.application.services.__getitem__, setup.questions))):
-        notes.append("While pods were replaced, clients that keep their connections ran beside the others.")
-    if grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
-        nodes, zones = setup.stage.workers, len(setup.stage.zones)
-        notes.append(
-            f"The cluster was taken for a usual one of a cloud: {nodes} nodes with room for all pods, in {zones} "
-            "zones, and disks that follow a pod within its zone. To state yours, add the output of "
-            "`kubectl get nodes,sc,pc -o yaml`, or give --zones and --nodes."
-        )
-    return notes

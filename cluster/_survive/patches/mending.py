@@ -7,11 +7,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol
 
+from cluster._base.printable import printable
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import Application, Ref
 from cluster._survive.causes.evidence import Lead
 from cluster._survive.patches.proofs import Prover
+from cluster._survive.trials.executor import Bench
 
+DIFF = "mend.diff"
 _MOST_ROUNDS = 3
 _IN_ANY_ORDER = ("containers", "topologySpreadConstraints")
 
@@ -49,34 +52,45 @@ class Editor(Protocol):
         """Changes copies of the user's files, and renders those."""
 
 
-class Mended(NamedTuple):
-    """The diff that was proved. `runs_of_its_own` is false if it gives just the application of the earlier proofs."""
+@dataclass(frozen=True, slots=True)
+class Diff:
+    """The `file` has the patches of the findings `included`, for the files below `root`. It is empty if there are none.
 
-    draft: Draft | None
+    `left_out` says why each other patch is missing. With `has_runs_of_its_own`, what the diff renders to differs from
+    the application of the earlier proofs, and was proved again."""
+
+    file: str
+    root: str
     included: tuple[str, ...]
     left_out: Mapping[str, str]
     has_runs_of_its_own: bool = False
 
 
-def mend(application: Application, leads: Mapping[str, Lead], prover: Prover, editor: Editor) -> Mended:
-    """`leads` are all that have a patch, by their IDs. `application` includes the workloads that did not start."""
+def mend(
+    application: Application, leads: Mapping[str, Lead], prover: Prover, editor: Editor, bench: Bench
+) -> tuple[Diff, Mapping[str, Value]]:
+    """Keeps the diff, and returns it with the `values` of its draft.
+
+    `leads` are all that have a patch, by their IDs. `application` includes the workloads that did not start."""
     proved = application.patched(patch for lead in leads.values() for patch in lead.mend.patches)
     left_out = {id: "it has not helped" for id, lead in leads.items() if not (lead.proof and lead.proof.helped)}
     for number in range(1, _MOST_ROUNDS + 1):
         wishes = [Wish(id, lead.cause.workload, lead.mend.patches) for id, lead in leads.items() if id not in left_out]
         if not wishes:
-            return Mended(None, (), left_out)
+            return Diff("", "", (), left_out), {}
         draft = editor.draft(wishes)
         left_out |= draft.left_out
         included = {id: lead for id, lead in leads.items() if id not in left_out}
         if not included:
-            return Mended(None, (), left_out)
+            return Diff("", "", (), left_out), {}
         changed = differing(draft.application, proved)
         failures = prover.prove_diff(draft.application, changed, list(included.values()), f"diff-{number}")
         if not failures:
-            return Mended(draft, tuple(included), left_out, bool(changed))
+            conditions = [f"{id}: {lead.mend.condition}" for id, lead in included.items() if lead.mend.condition]
+            bench.keep(DIFF, "".join(f"# Only if, for {printable(text)}\n" for text in conditions) + draft.diff)
+            return Diff(DIFF, draft.root, tuple(included), left_out, bool(changed)), draft.values
         left_out |= {id: failures[lead.cause] for id, lead in included.items() if lead.cause in failures}
-    return Mended(None, (), dict.fromkeys(leads, "no set of the patches could be proved in this form") | left_out)
+    return Diff("", "", (), dict.fromkeys(leads, "no set of the patches could be proved in this form") | left_out), {}
 
 
 def differing(one: Application, other: Application) -> set[Ref]:

@@ -17,7 +17,9 @@ from cluster._survive.causes.first_run import FirstRun
 from cluster._survive.causes.identity import Identity
 from cluster._survive.causes.kinds import CAUSES, mistakes_in
 from cluster._survive.causes.kinds.kind import Account, Category, Kind, Mend
+from cluster._survive.patches.mending import Value
 from cluster._survive.patches.proofs import Prover
+from cluster._survive.phrases import grouped
 from cluster._survive.report.result import Finding
 from cluster._survive.trials import grounds
 from cluster._survive.trials.cells import Incident
@@ -107,16 +109,13 @@ def _patch_text(mend: Mend, *, names_namespace: bool) -> str:
 
 
 def of_judge(judge: Judge, incidents: Sequence[Incident]) -> Iterator[Finding]:
-    for fault in dict.fromkeys(incident.fault for incident in incidents):
-        own = tuple(incident for incident in incidents if incident.fault == fault)
+    for fault, own in grouped(incidents, lambda incident: incident.fault).items():
         sentence = f'Your judge fails under the fault "{FAULTS[fault].title}".'
         advice = f"Its output is in {log_of(own[0].scenario)}. The findings of the same fault may be the cause."
         id = f"{FAILED}/{fault}"
-        yield Finding(
-            *(FAILED, False, sentence, advice, own),
-            place=judge.place,
-            category="unexplained",
-            ground="seen",
-            id=id,
-            full_id=id,
-        )
+        finding = Finding(FAILED, False, sentence, advice, tuple(own), id=id, full_id=id)
+        yield replace(finding, place=judge.place, category="unexplained", ground="seen")
+
+
+def at_chart_value(finding: Finding, value: Value | None) -> Finding:
+    return replace(finding, value=value.name, place=value.place) if value else finding

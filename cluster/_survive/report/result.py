@@ -12,6 +12,7 @@ from cluster._survive.application.options import Accepted
 from cluster._survive.causes.evidence import Proof
 from cluster._survive.causes.identity import Identity
 from cluster._survive.causes.kinds.kind import Category
+from cluster._survive.patches.mending import Diff
 from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.grounds import CALLS, ENTRANCES, Assumption, Ground
 from cluster._survive.trials.harm import Harm
@@ -139,20 +140,6 @@ class Gate:
     better: tuple[Change, ...] = ()
     unasked: tuple[str, ...] = ()
     stale: tuple[Stale, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class Diff:
-    """The `file` has the patches of the findings `included`, for the files below `root`. It is empty if there are none.
-
-    `left_out` says why each other patch is missing. With `has_runs_of_its_own`, what the diff renders to differs from
-    the application of the earlier proofs, and was proved again."""
-
-    file: str
-    root: str
-    included: tuple[str, ...]
-    left_out: Mapping[str, str]
-    has_runs_of_its_own: bool = False
 
 
 @dataclass(frozen=True, slots=True)

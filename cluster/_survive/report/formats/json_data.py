@@ -7,9 +7,10 @@ from typing import Any
 
 from cluster._base.formats import FIELD
 from cluster._survive.causes.evidence import Proof
+from cluster._survive.patches.mending import Diff
 from cluster._survive.report.harm_text import cell_text, harm_text
 from cluster._survive.report.model import Entry, Report
-from cluster._survive.report.result import FORMAT, Diff, Gate, Role, Threat
+from cluster._survive.report.result import FORMAT, Gate, Role, Threat
 from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm

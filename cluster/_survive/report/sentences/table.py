@@ -13,7 +13,8 @@ from cluster._survive.trials.observation import JUDGE
 
 
 def table_of(survival: Survival) -> Table:
-    services, grounds, alike = by_importance(survival), {}, []
+    services, alike = by_importance(survival), []
+    grounds: dict[tuple[str, str], str] = {}
     for fault, row in survival.table.items():
         grounds |= {(fault, name): ground_text(survival, cell.ground, cell.assumes) for name, cell in row.items()}
     for names in grouped(services, lambda name: _results_of(survival, name)).values():

@@ -1,0 +1,68 @@
+"""Says what the trials have covered, and why a fault or a workload was left out."""
+
+from collections.abc import Mapping
+
+from cluster._survive.application.model import BATCH_KINDS
+from cluster._survive.application.setup import Setup
+from cluster._survive.causes.first_run import FirstRun
+from cluster._survive.phrases import grouped, listed
+from cluster._survive.trials import grounds
+from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.observation import JUDGE
+
+ASSUMED = (
+    "The simulator runs no programs. It assumed that each answers every request at once and calls no other, so a "
+    "cell shows only what happened to that Service's own pods. It also assumed that each Service has clients, "
+    "that they leave the choice of a pod to it, and that init containers and hooks take time only to sleep."
+)
+
+
+def ways_of_asking(setup: Setup) -> dict[str, str]:
+    ways = {setup.application.services[ref].name: str(question) for ref, question in setup.questions.items()}
+    if setup.options.judge is not None:
+        ways[JUDGE] = "its own command"  # which may have a token among its arguments
+    return ways
+
+
+def untried_faults(table: Mapping[str, Mapping[str, Cell]], obstacles: Mapping[str, str]) -> dict[str, str]:
+    untried = {}
+    for name, row in table.items():
+        if name in obstacles:
+            untried[name] = obstacles[name]
+        elif set(row.values()) == {Cell()}:
+            untried[name] = "no pod looked up a name" if name == "dns" else "it met nothing"
+    return untried
+
+
+def workloads_of(first: FirstRun) -> dict[str, str]:
+    """Returns every object that makes pods, each with why no fault was aimed at it, or with ""."""
+    application, tried = first.reading.application, {workload.ref for workload in first.setup.workloads}
+    accounts = {}
+    for ref, _ in application.templates():
+        if ref in tried:
+            why = ""
+        elif ref in first.reading.unstarted:
+            why = "it did not start"
+        elif ref in application.workloads:
+            why = "no Service that was asked leads to it"
+        elif ref.kind in (*BATCH_KINDS, "Pod"):
+            why = "it is meant to end"
+        else:
+            why = "it has no replicas"
+        accounts[application.title_of(ref)] = why
+    return accounts
+
+
+def notes_on(setup: Setup, workloads: Mapping[str, str]) -> list[str]:
+    by_reason = grouped(workloads, workloads.get)
+    notes = [f"Not struck, because {why}: {listed(titles)}." for why, titles in by_reason.items() if why]
+    if any(map(setup.has_keeping_clients, map(setup.application.services.__getitem__, setup.questions))):
+        notes.append("While pods were replaced, clients that keep their connections ran beside the others.")
+    if grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
+        nodes, zones = setup.stage.workers, len(setup.stage.zones)
+        notes.append(
+            f"The cluster was taken for a usual one of a cloud: {nodes} nodes with room for all pods, in {zones} "
+            "zones, and disks that follow a pod within its zone. To state yours, add the output of "
+            "`kubectl get nodes,sc,pc -o yaml`, or give --zones and --nodes."
+        )
+    return notes
