@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.spool import Spool
 from cluster._experiments.execution.contacts import ContactRecorder
@@ -18,6 +18,9 @@ from cluster._experiments.history.run import (
     StoreWatchEvent,
     TimelineEvent,
 )
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.workloads.computed import ComputedNetwork
 
 ProgressCallback = Callable[[float, str], None]
 """Called with the time and a line of text for each event of the run."""
@@ -35,6 +38,7 @@ class RunLog:
         self.now = now
         self.recorder = Recorder()
         self.traffic = ContactRecorder()
+        self.computed: ComputedNetwork | None = None
         self.faults: list[InjectedFault] = []
         self.timeline_events: list[TimelineEvent] = []
         self.events = Spool(EVENT_SPOOLING)
@@ -114,6 +118,9 @@ class RunLog:
             self.answered.append(self._shared.setdefault(answered, answered))
         for callback in list(self.on_operation):
             callback()
+        self.wake_waits_for(workload)
+
+    def wake_waits_for(self, workload: str) -> None:
         for callback in self.on_next_of.pop(workload, ()):
             callback()
 

@@ -303,6 +303,7 @@ class Runner:
             members={name: self._member_record(name) for name in self.context.member_names},
             marks=self._marks(),
             contacts=log.traffic.contacts,
+            intervals=tuple(log.computed.intervals()) if log.computed else (),
         )
 
     def _marks(self) -> Marks:

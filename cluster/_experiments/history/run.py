@@ -21,6 +21,7 @@ from cluster._experiments.history.fault_record import FaultRecord
 from cluster._experiments.history.fault_record import LinkCount as LinkCount
 from cluster._experiments.history.fault_record import Proof as Proof
 from cluster._experiments.history.fault_table import NATURES, UNKNOWN, Nature
+from cluster._experiments.history.intervals import RequestInterval
 from cluster._experiments.history.record import Operation
 from cluster._world.journal import Record
 
@@ -356,6 +357,8 @@ class Run:
     """The ways that connections took in the data path or the simulator. The probes of kubelets are not among them."""
     masked_scenario: str = ""
     """The scenario's text without the values of Secrets, which is the one to show. It is empty if there are none."""
+    intervals: tuple[RequestInterval, ...] = field(default=(), compare=False)
+    """The outcomes of computed requests. A run's folder keeps only the operations that were made from them."""
 
     def __post_init__(self) -> None:
         """What one fault did depends on those after it, and only the run has them all."""

@@ -276,6 +276,10 @@ _SERVICE = {
     "port": FieldSpec("word", "name or number of the Service's port; default: its first", ""),
 }
 _RESOLVE = FieldSpec("flag", "ask kube-dns for the Service's address before each request", False)
+_COMPUTED = {
+    "computed": FieldSpec("flag", "compute the outcomes in the simulator, and send nothing", False),
+    "history": FieldSpec("flag", "write computed requests into the history", True),
+}
 WORKLOADS: Mapping[str, WorkloadSpec] = {
     "register": WorkloadSpec(
         "reads, writes and compare-and-sets of registers; values are unique",
@@ -363,6 +367,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             "grpc": FieldSpec("flag", "ask gRPC's health check, which has to say SERVING", False),
             "grpcService": FieldSpec("text", "the name that this check asks for; default: the whole server", ""),
             "resolve": _RESOLVE,
+            **_COMPUTED,
         },
         cluster=True,
     ),
@@ -383,6 +388,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             "sendHex": FieldSpec("text", "bytes to send instead, in hexadecimal digits", ""),
             "reply": FieldSpec("flag", "an answer needs a byte from the server; default: on if something is sent"),
             "resolve": _RESOLVE,
+            **_COMPUTED,
         },
         cluster=True,
     ),

@@ -81,7 +81,7 @@ class Explorer:
             # The same annotation again would start no rollout.
             again = replace(setup, options=replace(setup.options, stamp=f"{setup.options.stamp}-again"))
             document = scenarios.trial_of(again, trial.fault, trial.workloads).document
-        self._bench.keep(scenario_file(trial), to_yaml({**document, "checks": checks}))
+        self._bench.keep(scenario_file(trial), to_yaml({**scenarios.with_requests(document), "checks": checks}))
         return scenario_file(trial)
 
     def _plan(self, setups: Sequence[Setup], waiting: Aims, suffix: str) -> list[tuple[Trial, Setup]]:

@@ -26,7 +26,6 @@ from cluster._survive.trials.observation import Observation, Request
 from cluster._survive.trials.stalls import why_stuck
 
 Ways = Mapping[Ref, Sequence[Question]]
-_IN_A_ROW = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,7 +180,7 @@ def _choose(service: Service, ways: Sequence[Question], seen: Observation) -> tu
 
     A connection alone does not count for a server that speaks HTTP, and neither does a probe's path if a page fails
     with an error of the server."""
-    last = [seen.requests.get(scenarios.way_name(service, number), [])[-_IN_A_ROW:] for number in range(len(ways))]
+    last = [seen.latest(scenarios.way_name(service, number)) for number in range(len(ways))]
     speaks_http = False
     for question, requests in zip(ways, last, strict=True):
         if speaks_http and question.protocol == "tcp":

@@ -26,7 +26,6 @@ NEW_NODES = 5.0
 """Seconds for which the pods that an upgrade has evicted, and that have ended, wait for a node."""
 _BRIEF = 5.0
 _MARGIN = 8.0
-_MOST_SAMPLED = 12
 _MOST_ROLLOUTS, _MOST_REAL_ROLLOUTS = 12, 4
 _LONGEST_REAL_DELAY = 60
 _LONGEST = 900.0
@@ -51,21 +50,10 @@ class Course:
         self.asked = [ref for ref, needed in setup.needs.items() if fault.aim != "layers" or aimed.intersection(needed)]
         """The Services that the fault could harm. Which those are on a node is known only afterwards."""
         self.within = max(map(setup.options.within_of, self.asked), default=setup.options.within)
-        self.rate = _real_rate(fault, len(self.asked)) if setup.is_real else fault.rate
-        self._is_brief = fault.is_brief
+        self.rate = _rate(len(self.asked), is_hurried=fault.is_slow and setup.is_real)
         most = max(workload.replicas for workload in setup.workloads)
         self._streak = min(120, max(16, 8 * most))
         """So many answers in a row do not happen while even one pod of a Service fails its share."""
-
-    def rate_for(self, service: Ref) -> float:
-        """Returns the requests a second. One pod of many gets few of them, and chance must not hide its short harm."""
-        if self.setup.is_real or not self._is_brief:
-            return self.rate
-        asked = self.setup.application.services[service]
-        if self.setup.has_local_clients(asked):
-            return self.rate
-        pods = sum(self.setup.application.workloads[ref].replicas for ref in asked.workloads)
-        return self.rate * min(pods, _MOST_SAMPLED)
 
     def seconds(self, value: float) -> str:
         return format_duration(round(min(value, _LONGEST), 3))
@@ -104,9 +92,12 @@ class Course:
 
     def answering_within(self, seconds: float) -> Entry:
         """A Service that has not begun to answer steadily after this time has not recovered."""
-        names = (self.setup.application.services[ref].name for ref in self.asked)
-        conditions = (f"operations of {name} answering >= {self._streak}" for name in names)
-        return self.together(self._awaits(conditions, seconds + self._streak / self.rate))
+        return self.together(self._answering(ref, seconds) for ref in self.asked)
+
+    def _answering(self, service: Ref, seconds: float) -> Entry:
+        streak = 1 if self.setup.is_computed(service) else self._streak
+        condition = f"operations of {self.setup.application.services[service].name} answering >= {streak}"
+        return {"await": condition, "within": self.seconds(seconds + streak / self.rate)}
 
     def replaced(self, rounds: int = 1) -> list[Entry]:
         """Returns the waits until the workloads have their new pods, and the proxies know them."""
@@ -149,10 +140,10 @@ def first_answer(probe: Mapping[str, int]) -> int:
     return probe.get("initialDelaySeconds", 0) + probe.get("successThreshold", 1) * probe["periodSeconds"]
 
 
-def _real_rate(fault: Fault, services: int) -> float:
+def _rate(services: int, *, is_hurried: bool) -> float:
     """Returns the requests a second to each Service. The 50 s until a lost node is noticed pass in two, and need
     more. Many Services share what the machine can carry."""
-    most = 15 if fault.is_slow else 6
+    most = 15 if is_hurried else 6
     return float(min(most, max(2 * most // 3, 6 * most // services)))
 
 
@@ -335,12 +326,10 @@ class Fault:
 
     `fits` says which workloads it is for, and `unfit` why it was not tried if there is none. A fault that `is_slow`
     takes minutes by Kubernetes' timeouts. One that `withholds` takes away what a program needs for its answers:
-    while it lasts, a prompt error is the best that the program can do. `rate` is that of the requests to
-    each Service in the simulator, where a long harm needs only few.
+    while it lasts, a prompt error is the best that the program can do.
 
     One that `replaces_pods` lets them end gracefully, and one that `strikes_nodes` touches the pods of others too.
-    If it does not come to its end, it is said to block the `progress`. The harm of one that `is_brief` may
-    last only a second, and concern only one pod."""
+    If it does not come to its end, it is said to block the `progress`."""
 
     title: str
     moment: str
@@ -350,10 +339,8 @@ class Fault:
     unfit: str = ""
     is_slow: bool = False
     withholds: bool = False
-    rate: float = 10.0
     replaces_pods: bool = False
     progress: str = ""
-    is_brief: bool = False
 
     @property
     def strikes_nodes(self) -> bool:
@@ -367,7 +354,7 @@ class Fault:
 
 _NO_CALLS = "no pod connected to another"
 FAULTS: Mapping[str, Fault] = {
-    "kill": Fault("a pod is killed", "a pod of {} is killed", "layers", _kill, rate=8.0, is_brief=True),
+    "kill": Fault("a pod is killed", "a pod of {} is killed", "layers", _kill),
     "hang": Fault(
         "a pod hangs",
         "a pod of {} hangs",
@@ -375,8 +362,6 @@ FAULTS: Mapping[str, Fault] = {
         _hang,
         _shows_hangs,
         "a TCP connection shows no hang",
-        rate=2.0,
-        is_brief=True,
     ),
     "delete": Fault(
         "a pod is deleted",
@@ -385,9 +370,7 @@ FAULTS: Mapping[str, Fault] = {
         _delete,
         _is_replaceable,
         "no pod has a controller",
-        rate=8.0,
         replaces_pods=True,
-        is_brief=True,
     ),
     "rollout": Fault(
         "a rollout",
@@ -406,10 +389,8 @@ FAULTS: Mapping[str, Fault] = {
         _drain,
         _is_evicted,
         "no pod is evicted",
-        rate=8.0,
         replaces_pods=True,
         progress="drain",
-        is_brief=True,
     ),
     "upgrade": Fault(
         "all nodes are drained",
@@ -418,7 +399,6 @@ FAULTS: Mapping[str, Fault] = {
         _upgrade,
         lambda setup, workload: setup.pods_beside(workload) > 1 and _is_evicted(setup, workload),
         "no workload has several replicas",
-        rate=5.0,
         replaces_pods=True,
         progress="drain",
     ),
@@ -428,7 +408,6 @@ FAULTS: Mapping[str, Fault] = {
         "nodes",
         _lose("poweroff", "node-of", "nodes"),
         is_slow=True,
-        rate=2.0,
     ),
     "zone": Fault(
         "a zone is cut off",
@@ -436,7 +415,6 @@ FAULTS: Mapping[str, Fault] = {
         "zones",
         _lose("isolate", "zone-of", "zones"),
         is_slow=True,
-        rate=2.0,
     ),
     "slow": Fault(
         "a dependency is slow", "calls to {} are slow", "layers", _slow, _is_called, _NO_CALLS, withholds=True
@@ -445,5 +423,5 @@ FAULTS: Mapping[str, Fault] = {
         "a dependency is away", "{} cannot be reached", "layers", _away, _is_called, _NO_CALLS, withholds=True
     ),
     "dns": Fault("DNS is away", "DNS is away", "all", _dns, withholds=True),
-    "control-plane": Fault("the control plane is away", "the control plane is away", "all", _control_plane, rate=2.0),
+    "control-plane": Fault("the control plane is away", "the control plane is away", "all", _control_plane),
 }

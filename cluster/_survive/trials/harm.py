@@ -76,16 +76,13 @@ class Yardstick:
 
     With `withheld`, a prompt error during the fault ends a silence. With `has_pods`, each workload that the clients
     need has kept a pod. The few requests until a lost node is noticed may then all fail by chance, which those of the
-    true wait would not. `luck` is the time by which the worst phase of a timer would have made the harm longer.
-
-    Until the time `by_lot`, chance alone decides which requests fail, so that a run of failures is no silence."""
+    true wait would not. `luck` is the time by which the worst phase of a timer would have made the harm longer."""
 
     within: float
     waits: Sequence[Stretch] = ()
     withheld: bool = False
     has_pods: bool = False
     luck: float = 0.0
-    by_lot: float = -math.inf
 
 
 def measure(name: str, seen: Observation, yardstick: Yardstick) -> Harm:
@@ -107,18 +104,18 @@ def _measure(requests: Sequence[Request], seen: Observation, yardstick: Yardstic
     failed = [request for request in requests if request.failure]
     errors_count_until = seen.until if yardstick.withheld else -math.inf
     if yardstick.has_pods:
-        later = [request for request in requests if request.due > yardstick.by_lot]
-        silence = _longest_silence(later, yardstick.waits[1:], errors_count_until)
+        silence = _longest_silence(requests, yardstick.waits[1:], errors_count_until)
     else:
         silence = _longest_silence(requests, yardstick.waits, errors_count_until) + yardstick.luck
     since = until = seen.until
     if failed:
         since, until = failed[0].due, failed[-1].due
-    during = sum(since <= request.due <= until for request in requests)
-    until = next((request.due for request in requests if request.due > until), until)
+    lost = sum(request.number for request in failed)
+    during = sum(request.number for request in requests if since <= request.due <= until)
+    until = next((request.due for request in requests if request.due > until), until + requests[-1].seconds)
     seconds = _true_length(since, until, yardstick.waits, _MOSTLY) + yardstick.luck
     outcome: Outcome = "down" if silence >= yardstick.within or not recovered else "degraded"
-    return Harm(outcome, len(failed), len(failed) / max(during, 1), seconds, silence, recovered, luck=yardstick.luck)
+    return Harm(outcome, math.ceil(lost), lost / (during or 1), seconds, silence, recovered, luck=yardstick.luck)
 
 
 def _longest_silence(requests: Sequence[Request], waits: Sequence[Stretch], errors_count_until: float) -> float:
@@ -127,13 +124,13 @@ def _longest_silence(requests: Sequence[Request], waits: Sequence[Stretch], erro
         for request in requests
         if not request.failure or (request.failure != "timeout" and request.due < errors_count_until)
     )
-    last = max((request.end for request in requests), default=0.0)
+    last = max((request.end + request.seconds for request in requests), default=0.0)
     silences = ((request.due, _next(answers, request.due, last)) for request in requests)
     return max((_true_length(*silence, waits, _WHOLLY) for silence in silences), default=0.0)
 
 
 def since_the_fault(seen: Observation, name: str) -> list[Request]:
-    return [request for request in seen.requests.get(name, ()) if request.end >= seen.since]
+    return sorted(filter(None, (request.from_time(seen.since) for request in seen.requests.get(name, ()))))
 
 
 def _next(times: Sequence[float], after: float, otherwise: float) -> float:

@@ -15,11 +15,15 @@ from cluster._survive.application.model import Ref
 
 JUDGE = "your judge"
 """The name of the user's own command, as a workload and as a column of the table. No Service can have it."""
+RATE = 10.0
+"""The requests a second that a computed client stands for."""
 
 
 class Request(NamedTuple):
     """One request that has ended. `failure` is empty if it was answered, and else a `FailureKind`. `status` is
-    that of an HTTP answer that was not the expected one, and `site` the machine of the client."""
+    that of an HTTP answer that was not the expected one, and `site` the machine of the client.
+
+    A computed one stands for the `share` of all that were due in the `seconds` from its own time on."""
 
     due: float
     end: float
@@ -27,6 +31,19 @@ class Request(NamedTuple):
     error: str = ""
     status: int = 0
     site: str = ""
+    seconds: float = 0.0
+    share: float | None = None
+
+    @property
+    def number(self) -> float:
+        return 1.0 if self.share is None else RATE * self.seconds * self.share
+
+    def from_time(self, time: float) -> Request | None:
+        """Returns those that it stands for which end at this time or later."""
+        early = max(0.0, time - self.end)
+        if early and early >= self.seconds - 1e-3:  # a fault may follow in the instant in which a Service recovers
+            return None
+        return self._replace(due=self.due + early, end=self.end + early, seconds=self.seconds - early)
 
 
 class Ruling(NamedTuple):
@@ -119,6 +136,11 @@ class Observation:
     """What the judge printed when it first failed."""
     hit_pods: frozenset[str] = frozenset()
     """The pods whose connections a fault of the network has met."""
+
+    def latest(self, clients: str) -> list[Request]:
+        """Returns enough of their last requests to tell whether they are answered."""
+        last = self.requests.get(clients, [])[-5:]
+        return [request for request in last if request.share is None or request.due == last[-1].due]
 
     def pods_by_owner(self) -> dict[Ref, list[PodLife]]:
         found: dict[Ref, list[PodLife]] = {}
@@ -272,6 +294,9 @@ def _failure(fault: InjectedFault) -> str:
 
 def _requests(run: Run) -> dict[str, list[Request]]:
     found: dict[str, list[Request]] = {}
+    for each in run.intervals:
+        first = Request(each.since, each.since + each.latency, each.failure or "", each.error, site=each.site)
+        found.setdefault(each.workload, []).append(first._replace(seconds=each.until - each.since, share=each.share))
     for request in requests_of(run.operations):
         operation = request.operation
         if operation.error == CLIENT_OFF or operation.workload == JUDGE:

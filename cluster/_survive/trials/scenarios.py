@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any
 
@@ -17,7 +18,7 @@ from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import asked_name
 from cluster._survive.phrases import listed
 from cluster._survive.trials.faults import FAULTS, Course, Entry, first_answer, is_ready
-from cluster._survive.trials.observation import JUDGE, Observation
+from cluster._survive.trials.observation import JUDGE, RATE, Observation
 
 FIRST = "first"
 """The name of the run without faults."""
@@ -103,6 +104,14 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     return Trial(name, fault, moment, tuple(refs), document, setup.is_running, setup.stage.file)
 
 
+def with_requests(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns a scenario whose history has its computed requests too, which checks and reports need."""
+    copy = deepcopy(dict(document))
+    for clients in copy["workloads"]:
+        clients["options"].pop("history", None)
+    return copy
+
+
 def kept_name(service: Service) -> str:
     """Returns the name of the clients that keep their connections."""
     return f"{service.name} (kept connections)"
@@ -110,10 +119,7 @@ def kept_name(service: Service) -> str:
 
 def _clients_of(course: Course) -> list[dict[str, Any]]:
     setup, services = course.setup, course.setup.application.services
-    return [
-        _clients(setup, services[ref], setup.questions[ref], course.rate_for(ref), course.timeout)
-        for ref in course.asked
-    ]
+    return [_clients(setup, services[ref], setup.questions[ref], course.rate, course.timeout) for ref in course.asked]
 
 
 def _keeping_clients(course: Course) -> Iterator[dict[str, Any]]:
@@ -151,6 +157,8 @@ def _clients(setup: Setup, service: Service, question: Question, rate: float, ti
         options["keepAlive"] = True
     if service.is_headless and setup.is_running:
         options["resolve"] = True
+    if setup.is_computed(service.ref):
+        options, rate = options | {"computed": True, "history": False}, RATE
     timing: dict[str, Any] = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}
     if setup.has_local_clients(service):
         pods = ";".join(setup.application.workloads[ref].pods for ref in service.workloads)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 
 from cluster._survive.application.model import Service
@@ -28,16 +29,18 @@ class Strip:
 
 def strip_of(seen: Observation, service: Service, clients: str) -> Strip | None:
     """Returns None if these clients have sent no request since the fault."""
-    requests = [request for request in seen.requests.get(clients, ()) if request.due >= seen.since - _LEAD_IN]
-    if not requests or requests[-1].due <= seen.since:
+    requests = list(filter(None, (each.from_time(seen.since - _LEAD_IN) for each in seen.requests.get(clients, ()))))
+    end = max((request.due + request.seconds for request in requests), default=0.0)
+    if end <= seen.since:
         return None
-    begin = min(requests[0].due, seen.since)
-    seconds = requests[-1].due - begin
-    steps = max(1, min(_STEPS, len(requests) // _LEAST_REQUESTS))
+    begin = min(seen.since, *(request.due for request in requests))
+    seconds = end - begin
+    steps = max(1, min(_STEPS, int(sum(request.number for request in requests)) // _LEAST_REQUESTS))
     answered, failed = [0] * steps, [0] * steps
     for request in requests:
-        counts = failed if request.failure else answered
-        counts[min(steps - 1, int(steps * (request.due - begin) / seconds))] += 1
+        counts, number = failed if request.failure else answered, math.ceil(request.number)
+        for due in (request.due + request.seconds * each / number for each in range(number)):
+            counts[min(steps - 1, int(steps * (due - begin) / seconds))] += 1
     pods = [pod for pod in seen.pods if pod.owner in service.workloads]
     times = (begin + seconds * (step + 0.5) / steps for step in range(steps))
     ready = tuple(sum(pod.is_serving(time) for pod in pods) for time in times)

@@ -16,9 +16,8 @@ from cluster._survive.trials.scenarios import Trial
 _TIMING = PROFILES["kubernetes"]
 UNTIL_NODE_IS_LOST = _TIMING.node_monitor_grace + _TIMING.node_monitor_period
 """The seconds until a node counts as lost, if it fails just after a heartbeat."""
-_SAMPLING = 0.5
-"""Kubernetes' timers count whole seconds, so simulated outages last a whole number of them and a little more. Requests
-sample that a little too long or too short. A limit half a second below the whole number is clear of that noise."""
+_LATENCY = 0.1
+"""Kubernetes' timers count whole seconds. Messages make an outage a little longer or shorter, by less than this."""
 
 
 def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> Yardstick:
@@ -28,17 +27,16 @@ def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -
     has_pods = _has_pods(setup, trial, seen, service)
     if setup.is_real:
         return Yardstick(within, waits, fault.withholds, has_pods)
-    luck, by_lot = 0.0, -math.inf
+    luck = 0.0
     if fault.is_slow:
         luck = UNTIL_NODE_IS_LOST - (seen.noticed - seen.since)
-        by_lot = min(seen.noticed, seen.since + UNTIL_NODE_IS_LOST)  # a simulated pod that is left answers all it gets
     elif trial.fault == "hang":
         luck = max(_luck_of_probes(setup, seen, workload) for workload in needed)
     elif trial.fault == "kill":
         luck = max(_luck_of_a_restart(setup, seen, workload) for workload in needed)
     elif fault.replaces_pods:
         luck = max(_luck_of_disks(setup, seen, workload) for workload in needed)
-    return Yardstick(within - min(_SAMPLING, within / 2), waits, fault.withholds, has_pods, max(0.0, luck), by_lot)
+    return Yardstick(within - min(_LATENCY, within / 2), waits, fault.withholds, has_pods, max(0.0, luck))
 
 
 def _states_toleration(workload: Workload) -> bool:

@@ -154,6 +154,8 @@ class SimNetwork:
         """The journal then stays in memory, since forks would share its file, and is digested only on demand."""
         self.tap: Callable[[Record, bytes], None] | None = None
         """It gets the record and the packed body of each message that is sent."""
+        self.on_note: Callable[[Record], None] | None = None
+        """It gets each note of a host, in the turn of that host."""
         loop.carry = self._arrive
 
     def true_time(self) -> float:
@@ -181,7 +183,10 @@ class SimNetwork:
     def note(self, host: SimHost, boot: Boot, event: str, data: Mapping[str, Any]) -> None:
         if not boot.dead:
             boot.lamport += 1
-            self.record((self.loop.now, boot.lamport, host.name, boot.number, event, dict(data)))
+            noted: Record = (self.loop.now, boot.lamport, host.name, boot.number, event, dict(data))
+            self.record(noted)
+            if self.on_note is not None:
+                self.on_note(noted)
 
     # ── messages ─────────────────────────────────────────────────────────────────────────────────────────────
 

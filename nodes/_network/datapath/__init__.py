@@ -4,4 +4,5 @@
 Traffic comes in by `listeners.py` and goes out by `wire.py`, or on the pod network `private` by that package.
 `silence.py` keeps the relay from answering for a peer that is cut off or lost.
 `contacts.py` remembers the ways that connections took.
+`simulated.py` carries the requests of the simulator; `computed.py` and `shares.py` find their outcomes without them.
 """

@@ -220,6 +220,14 @@ class Router:
             self.note_contact(source, to, found, now)
         return found
 
+    def routes(self, source: End, to: ServiceAddress, now: float) -> list[Route | NoRoute]:
+        """Returns the route to each endpoint that a new client of this cluster IP may get."""
+        node = self.nodes.get(source.machine, self._outside)
+        rule = self._rule(source, node, to)
+        if rule is None or not rule.endpoints:
+            return [self._to_cluster_ip(source, to, now, True)]
+        return [self._to_chosen((source,), source, node, rule, endpoint) for endpoint in rule.endpoints]
+
     def is_own_server(self, source: End, ip: str) -> bool:
         """Returns whether a pod or a worker of the source's cluster has this address on the source's network."""
         cluster, machine = split(self.end(ip).machine)
@@ -327,6 +335,11 @@ class Router:
             return NoRoute(f"{rule.service} has the traffic policy Local, and no endpoint on {node.name}", False, hops)
         if endpoint is None:
             return NoRoute(f"{rule.service} has no ready endpoint", True, hops)
+        return self._to_chosen(hops, seen_as, node, rule, endpoint)
+
+    def _to_chosen(
+        self, hops: tuple[End, ...], seen_as: End, node: NodeState, rule: ForwardingRule, endpoint: Endpoint
+    ) -> Route | NoRoute:
         protocol = rule.key.protocol
         if not endpoint.ip.startswith("127.") and not is_private(hops[0].ip):
             return NoRoute(f"the endpoint {endpoint.ip} is not in 127.0.0.0/8", True, hops)

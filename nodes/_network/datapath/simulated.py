@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Hashable, Sequence
 from dataclasses import dataclass
 from random import Random
 from typing import Any
@@ -62,6 +62,8 @@ class SimulatedDataPath:
         self._router.bus = bus
         self._faults = TrafficFaults(rules, rng)
         self._running: dict[str, _Container] = {}
+        self._started: dict[End, dict[str, None]] = {}
+        """The ids of the containers that each pod has had."""
         self._ended_at: dict[str, float] = {}
         """When each container last ended, by its id without the attempt."""
         self._waiting: dict[asyncio.Future[None], None] = {}
@@ -123,13 +125,25 @@ class SimulatedDataPath:
         self, source: tuple[str, str], to: tuple[str, int], listens: Callable[[str, str, int], bool]
     ) -> tuple[Route, Flow, _Container | None]:
         route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
-        here = (each for each in self._running.values() if each.end == route.hops[-1] and self._is_up(each))
-        return route, flow, next((each for each in here if listens(*each.key, route.port)), None)
+        return route, flow, self._server(route, listens)
 
-    def _is_up(self, container: _Container) -> bool:
-        now, started_at = asyncio.get_running_loop().time(), container.started_at
-        is_starting = started_at > self._startup_since and now < started_at + self._startup(*container.key)
-        return container.listens_from <= now and not is_starting
+    def _server(self, route: Route, listens: Callable[[str, str, int], bool]) -> _Container | None:
+        now = asyncio.get_running_loop().time()
+        up = (each for each in self._containers_of(route.hops[-1]) if self._up_from(each) <= now)
+        return next((each for each in up if listens(*each.key, route.port)), None)
+
+    def _containers_of(self, pod: End) -> list[_Container]:
+        running = filter(None, map(self._running.get, self._started.get(pod, ())))
+        return [each for each in running if each.end == pod]
+
+    def _up_from(self, container: _Container) -> float:
+        if container.started_at <= self._startup_since:
+            return container.listens_from
+        return max(container.listens_from, container.started_at + self._startup(*container.key))
+
+    def _gets_through(self, route: Route | NoRoute) -> bool:
+        """Returns whether a SYN is accepted or refused, unless a fault drops it."""
+        return self._router.passes(route) if isinstance(route, Route) else route.refused
 
     async def _converse(self, route: Route, flow: Flow, server: _Container, sizes: tuple[int, int]) -> None:
         route.count_open(1)
@@ -171,7 +185,7 @@ class SimulatedDataPath:
             self._follow_journal()
             if not isinstance(route, Route):
                 route, flow = self._router.route(source, to, loop.time()), None
-            if self._router.passes(route) if isinstance(route, Route) else route.refused:
+            if self._gets_through(route):
                 flow = flow or Flow(self._faults, route.hops, "TCP")
                 flow.rules_changed()
                 if (handshake := flow.handshake(loop.time())) is not None:
@@ -228,20 +242,31 @@ class SimulatedDataPath:
     def _follow_journal(self) -> None:
         records, self._read = self._journal[self._read :], len(self._journal)
         for record in (each for each in records if len(each) == 6):
-            host, event, data = record[2], record[4], record[5]
-            cluster = cluster_of(host)
-            machine = in_world(cluster, f"worker-{host.rpartition('-')[2]}")
-            if event == "program":
-                self._router.program(data)
-            elif event == "container" and data["state"] == "running":
-                end = self._router.pods[data["ip"]] = End(data["ip"], machine, in_world(cluster, data["pod"]))
-                ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)
-                listens_from = math.inf if data.get("idle") else ended_at + RESTART
-                self._running[data["id"]] = _Container(data["id"], end, record[0], listens_from)
-            elif event == "container":
-                if self._running.pop(data["id"], None):
-                    self._ended_at[data["id"].rpartition("/")[0]] = record[0]
-            elif event == "containers":  # what a kubelet has found after its restart
-                self._running = {
-                    id: c for id, c in self._running.items() if c.end.machine != machine or id in data["running"]
-                }
+            self._take(record)
+
+    def _take(self, record: Record) -> Sequence[Hashable] | None:
+        """Returns the addresses and the names of pods that a host's note concerns, or None if it may concern all."""
+        host, event, data = record[2], record[4], record[5]
+        if event == "program":
+            changed = self._router.program(data)
+            pods = [name for kind, name, _ in data["objects"] if kind == "Pod"]
+            return None if data["whole"] or len(pods) < len(data["objects"]) else [*changed, *pods]
+        if event not in ("container", "containers"):
+            return ()
+        cluster = cluster_of(host)
+        machine = in_world(cluster, f"worker-{host.rpartition('-')[2]}")
+        if event == "containers":  # what a kubelet has found after its restart
+            self._running = {
+                id: c for id, c in self._running.items() if c.end.machine != machine or id in data["running"]
+            }
+            return None
+        if data["state"] == "running":
+            end = self._router.pods[data["ip"]] = End(data["ip"], machine, in_world(cluster, data["pod"]))
+            ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)
+            listens_from = math.inf if data.get("idle") else ended_at + RESTART
+            self._running[data["id"]] = _Container(data["id"], end, record[0], listens_from)
+            self._started.setdefault(end, {})[data["id"]] = None
+            return [end.ip]
+        if ended := self._running.pop(data["id"], None):
+            self._ended_at[data["id"].rpartition("/")[0]] = record[0]
+        return [ended.end.ip] if ended else ()

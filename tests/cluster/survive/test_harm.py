@@ -148,11 +148,14 @@ def test_the_worst_phase_of_a_timer_lengthens_an_outage_but_makes_none():
     assert measure("web", seen, Yardstick(10.0, has_pods=True, luck=6.0)).outcome == "degraded"
 
 
-def test_a_run_of_failures_by_chance_is_no_outage_while_a_pod_is_left():
-    seen = Observation(requests={"web": requests(between(10, 150))}, since=1.0)
-    assert measure("web", seen, Yardstick(10.0, has_pods=True, by_lot=15.0)).outcome == "degraded"
-    assert measure("web", seen, Yardstick(10.0, has_pods=True, by_lot=3.0)).outcome == "down"
-    assert measure("web", seen, Yardstick(10.0, by_lot=15.0)).outcome == "down"
+def test_computed_failures_are_an_outage_only_while_no_share_is_answered():
+    def text(*shares):
+        own = [Request(due, due, failure, seconds=seconds, share=share) for due, seconds, share, failure in shares]
+        return harm_text(measure("web", Observation(requests={"web": own}, since=1.0), Yardstick(10.0)))
+
+    assert text((0, 1, 1, "connection"), (1, 30, 1, "")) == "unharmed"
+    assert text((0, 21, 0.1, ""), (0, 21, 0.9, "connection"), (21, 0, 1, "")) == "degraded, 90% for 20 s"
+    assert text((0, 2, 1, ""), (2, 12, 1, "connection"), (14, 0, 1, "")) == "down for 12 s"
 
 
 ALONE, PROBE, SHUTDOWN = (Cause(kind, WEB) for kind in ("one-replica", "no-readiness-probe", "no-graceful-shutdown"))

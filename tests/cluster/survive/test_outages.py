@@ -8,7 +8,6 @@ from cluster._survive.application.placement import ZONE
 from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage
-from cluster._survive.command.study import study
 from cluster._survive.report.harm_text import cell_text
 from cluster._survive.trials.grounds import assumed_by_harm
 from cluster._survive.trials.harm import Harm
@@ -17,7 +16,6 @@ from tests.cluster.survive.applications import (
     HASTY,
     MOUNTING,
     WITH_CLAIM,
-    SimulatedBench,
     apart,
     application,
     budget,
@@ -191,11 +189,31 @@ def test_an_outage_as_long_as_the_limit_is_down_under_every_seed(seed, tmp_path)
 @pytest.mark.soak
 def test_chance_does_not_tell_equal_services_apart(tmp_path):
     objects = [each for name in "abcd" for each in inside(name, deployment(container=HASTY), service())]
-    bench = SimulatedBench(tmp_path)
-    survival = study(application(*objects), Options(faults=("delete",)), bench)
-    (measured,) = bench.steps[0].harms.values()
-    assert measured.weight > Harm().weight
-    assert [cell.harm.weight for cell in survival.table["delete"].values()] == [measured.weight] * 4
+    survival = survive(application(*objects), tmp_path, "delete")
+    assert texts(survival, "delete") == dict.fromkeys("abcd", "degraded, 50% for 1.0 s")
+
+
+@pytest.mark.costly(seeds=2)
+def test_one_second_of_one_pod_in_four_shows_under_every_seed_and_in_the_kept_scenario(seed, tmp_path):
+    slow = HASTY | {"readinessProbe": {"httpGet": {"port": 80}, "periodSeconds": 5}}
+    app = application(deployment(replicas=4, container=slow), service(), budget())
+    survival = survive(app, tmp_path, "upgrade", seed=seed)
+    assert survival.table["upgrade"]["web"].outcome == "degraded"
+    assert [each.cause for each in survival.flaws] == ["no-graceful-shutdown"]
+    assert verdict_of(tmp_path / "upgrade.yaml").outcome == "violated"
+    assert verdict_of(tmp_path / "upgrade-mended.yaml").outcome == "holds"
+
+
+@pytest.mark.soak
+def test_no_class_of_an_outcome_depends_on_the_seed(tmp_path):
+    def classes(seed):
+        table = survive(application(*objects), tmp_path, "kill", "hang", "delete", "rollout", seed=seed).table
+        return {(fault, name): cell.outcome for fault, row in table.items() for name, cell in row.items()}
+
+    objects = [deployment("many", 8, container=HASTY), deployment("one", 1), deployment(container=CAREFUL)]
+    objects += map(service, ("many", "one", "web"))
+    assert (first := classes(0)) == classes(1) == classes(2)
+    assert set(first.values()) == {"unharmed", "degraded", "down"}
 
 
 @pytest.mark.parametrize(

@@ -204,10 +204,7 @@ class WorkloadClient:
         try:
             answer = await operation()
         except StatusError as error:
-            how: FailureKind = error.details.get("failure") or ("timeout" if error.reason == "Timeout" else "other")
-            recorder.went_wrong(number, Failure(log.now(), how, error.details.get("status", 0)))
-            recorder.failed(number, log.now(), definite=error.definite, error=error.details.get("seen", error.reason))
-            log.count_operation(label, "failed" if error.definite else "unknown")
+            self.record_failure(number, error, log.now())
             return None
         except asyncio.CancelledError:
             if self.site in self.context.switched_off:
@@ -224,6 +221,17 @@ class WorkloadClient:
         self._last_answer = end
         log.count_operation(label, "ok")
         return answer
+
+    def record_failure(self, number: int, error: StatusError, time: float) -> None:
+        log = self.context.log
+        log.recorder.went_wrong(number, failure_of(error, time))
+        log.recorder.failed(number, time, definite=error.definite, error=error.details.get("seen", error.reason))
+        log.count_operation(self.workload.name or self.workload.type, "failed" if error.definite else "unknown")
+
+
+def failure_of(error: StatusError, time: float) -> Failure:
+    how: FailureKind = error.details.get("failure") or ("timeout" if error.reason == "Timeout" else "other")
+    return Failure(time, how, error.details.get("status", 0))
 
 
 Perform = Callable[[Kind | DatatypeKind, str, Any, str], Awaitable[OperationResult | None]]

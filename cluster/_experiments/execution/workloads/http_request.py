@@ -33,6 +33,10 @@ def wrong_answer(status: int, reason: str, *, lacks_text: bool = False) -> Statu
     return StatusError(reason, cause, details, definite=True)
 
 
+def timed_out(seconds: float) -> StatusError:
+    return failure(f"no answer within {seconds:g} s", "Timeout")
+
+
 def refused() -> StatusError:
     return failure(REFUSED, "ServiceUnavailable", definite=True)
 

@@ -59,6 +59,8 @@ class SimulatedNetwork:
     """Sends requests to simulated containers. `host` is one of the run's own, in whose journal the guesses are
     noted."""
 
+    PATH = DATA_PATH
+
     def __init__(self, context: RunContext, host: Host) -> None:
         whole = context.hub
         assert isinstance(whole.world, SimWorld)
@@ -66,7 +68,7 @@ class SimulatedNetwork:
         self._clusters = whole.clusters()
         """The clusters whose pods may answer."""
         rng = context.rng(f"data-path/{host.name}")
-        self._path: DataPath = resolve_name(DATA_PATH)(network.rules, network.records, rng, host.links, host.bus)
+        self._path: DataPath = resolve_name(self.PATH)(network.rules, network.records, rng, host.links, host.bus)
         whole.on_power.append(lambda: self._path.power_off(whole.switched_off))
         self._path.delay_starts(self._startup)
         whole.log.traffic.simulated.append(self._path.contacts)
@@ -85,8 +87,8 @@ class SimulatedNetwork:
         self._confirm_answers()
         source, sizes = self._source(site), (len(request.encode(address[0])), ANSWER_BYTES)
         with as_failures():
-            uid, name, port, member = await self._path.exchange(source, address, sizes, self._listens, keeper)
-        return replace(self._answer(uid, name, port, request), member=member)
+            uid, name, port, member = await self._path.exchange(source, address, sizes, self.listens, keeper)
+        return replace(self.answer(uid, name, port, request), member=member)
 
     def hang_up(self, keeper: str) -> None:
         self._path.hang_up(keeper)
@@ -95,12 +97,16 @@ class SimulatedNetwork:
         self._confirm_answers()
         sizes = (len(request.data), ANSWER_BYTES) if request.needs_reply else None
         with as_failures():
-            uid, name, port, member = await self._path.reach(self._source(site), address, sizes, self._listens)
+            uid, name, port, member = await self._path.reach(self._source(site), address, sizes, self.listens)
+        self.reply(uid, name, port, request)
+        return member
+
+    def reply(self, uid: str, name: str, port: int, request: TcpRequest) -> None:
+        """A server that listens is taken to reply. This notes where that is a guess."""
         if not self._container(uid, name):
             self._assume_answer(uid, name, port, None)
         elif request.needs_reply and not request.data and not self._greets(uid, name):
             self._guess(uid, name, "replies although nothing was sent")
-        return member
 
     def _greets(self, uid: str, name: str) -> bool:
         """Of the built-in servers, only MySQL speaks before its client has."""
@@ -120,7 +126,7 @@ class SimulatedNetwork:
             return 0.0  # the scenario's `startup` fails no probe, so the container would be ready too early
         return self._context.hub.scenario.shape.startup
 
-    def _answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
+    def answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
         if not self._container(uid, name):
             self._assume_answer(uid, name, port, request)
             return HttpAnswer(min(request.statuses))
@@ -157,7 +163,7 @@ class SimulatedNetwork:
                 if (request is None or request.is_plain) and self._model(uid, name).answers(probe):
                     self._host.note("guess-confirmed", {"id": id})
 
-    def _listens(self, uid: str, name: str, port: int) -> bool:
+    def listens(self, uid: str, name: str, port: int) -> bool:
         if not self._container(uid, name):
             return True
         model = self._model(uid, name)

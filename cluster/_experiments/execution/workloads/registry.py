@@ -95,8 +95,22 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
         remedy = f"run it with --world {found.worlds[0]}"
         text = f"{workload.type} cannot run in {world}: {found.world_reason}"
         raise UsageError(text, place=workload.place, remedy=remedy)
+    _check_computed(workload, world)
     _check_own_client(workload, scenario, world)
     return found if workload.client is None else replace(found, asks_pods=True)
+
+
+def _check_computed(workload: Workload, world: str) -> None:
+    if not workload.options.get("computed"):
+        return
+    obstacles = [f"with `{name}`" for name in ("keepAlive", "host", "resolve") if workload.options.get(name)]
+    if workload.cluster:
+        obstacles.append("in a member of a federation")
+    if world != "sim":
+        obstacles.append("on real processes")
+    if obstacles:
+        remedy = "leave out the option `computed`"
+        raise UsageError(f"requests cannot be computed {obstacles[0]}", place=workload.place, remedy=remedy)
 
 
 def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> None:

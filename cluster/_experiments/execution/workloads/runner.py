@@ -120,6 +120,7 @@ class WorkloadRunner:
         log = self.context.log
         running = [client.workload for client, type in self._clients if type.asks_pods and client.name in self._running]
         running = [each for each in running if each.type != COMMAND]  # one run of it may be meant to span the faults
+        running = [each for each in running if not each.options.get("computed")]
         began = log.now()
         for name, timeout in {each.name or each.type: each.timeout for each in running}.items():
             while not log.operation_counts.get(name, {}).get("ok"):
@@ -224,5 +225,7 @@ class WorkloadRunner:
         for task in tasks:
             with suppress(asyncio.CancelledError, StatusError, UsageError, ExceptionGroup):
                 await task
+        if self.context.log.computed is not None:
+            self.context.log.computed.record_requests()
         for own in self._own:  # the processes of clients that never ran
             await own.end()

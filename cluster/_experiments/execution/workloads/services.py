@@ -19,8 +19,9 @@ from cluster._base.addresses import CLUSTER_DOMAIN, DNS_PORT
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.client import OperationResult, Turn, WorkloadClient
+from cluster._experiments.execution.workloads.computed import ComputedNetwork
 from cluster._experiments.execution.workloads.http_backends import service_behind
-from cluster._experiments.execution.workloads.http_request import OUR_LIMITS, Network, failure
+from cluster._experiments.execution.workloads.http_request import OUR_LIMITS, Network, failure, timed_out
 from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
 from cluster._experiments.scenario.semantics import walk_steps
 from cluster._kubernetes.api.federation.names import CLUSTERSET_DOMAIN, IMPORTED_SERVICE, imported_service
@@ -68,6 +69,9 @@ async def send_on_schedule(client: WorkloadClient, line: str, request: Request) 
         f"{client.workload.type}/{client.option('host', '') or service}",
         partial(request, client, api, service),
     )
+    if isinstance(target.network, ComputedNetwork):
+        address = _address(client, target)
+        await target.network.run(client, target.service or {}, address, key, line)
 
     async def send(turn: Turn) -> None:
         await client.perform("read", key, line, operation, turn=turn, service=target.behind)
@@ -88,7 +92,7 @@ async def attempt(client: WorkloadClient, target: ServiceTarget) -> AsyncIterato
             client.context.log.traffic.dials(client.workload, client.site, ip, port)
             yield ip, port
     except TimeoutError:
-        raise failure(f"no answer within {timeout:g} s", "Timeout") from None
+        raise timed_out(timeout) from None
 
 
 async def prepare(client: WorkloadClient) -> None:
@@ -181,6 +185,9 @@ async def _all(api: Any, kind: str) -> list[Any]:
 
 def _network(client: WorkloadClient) -> Network:
     context = client.context
+    if client.option("computed", False):
+        context.log.computed = context.log.computed or ComputedNetwork(context, client.rpc.host)
+        return context.log.computed
     if context.environment.name == "sim":
         return SimulatedNetwork(context, client.rpc.host)
     from cluster._experiments.execution.workloads.http_real import RealNetwork  # a slow import that few runs need

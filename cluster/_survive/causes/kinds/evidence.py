@@ -58,7 +58,7 @@ class Case:
         return [pod for pod in self._backends if pod.is_serving(time)]
 
     def failures_between(self, since: float, until: float) -> list[Request]:
-        return [request for request in self.failures if request.end >= since and request.due <= until]
+        return [later for each in self.failures if (later := each.from_time(since)) and later.due <= until]
 
     @property
     def is_local(self) -> bool:

@@ -14,6 +14,7 @@ from cluster._survive.application.setup import LAG
 from cluster._survive.causes.kinds.evidence import SLACK, Call, Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
+from cluster._survive.trials.observation import Request
 from cluster._survive.causes.kinds.wiring import is_named_port
 from cluster._survive.trials import grounds
 
@@ -67,16 +68,23 @@ def _failed_after_a_restart(case: Case) -> bool:
 
 def _failed_at_a_new_pod(case: Case) -> bool:
     """Returns whether requests failed when a new pod had joined, other than those that an old pod explains."""
-    explained = set()
-    for pod in case.leaving:
-        if case.ended_early(pod, case.server):
-            explained |= set(case.failures_between(pod.deleted - 0.1, pod.deleted + LAG + SLACK))
+    deletions = sorted(pod.deleted for pod in case.leaving if case.ended_early(pod, case.server))
     for pod in case.pods:
         joined = pod.ready_since + LAG
         first = pod.ready_since if case.fault.is_slow else joined + 0.2  # those faults do not delay the proxies
-        if pod.born >= case.seen.since and set(case.failures_between(first, joined + 2.0)) - explained:
+        failures = case.failures_between(first, joined + 2.0) if pod.born >= case.seen.since else []
+        if any(_first_unexplained(failure, deletions) <= joined + 2.0 for failure in failures):
             return True
     return False
+
+
+def _first_unexplained(failure: Request, deletions: list[float]) -> float:
+    """Returns when the first of these requests was due that met none of the deleted pods."""
+    due = failure.due
+    for deleted in deletions:
+        if due + failure.end - failure.due >= deleted - 0.1:
+            due = max(due, deleted + LAG + SLACK)
+    return due if due <= failure.due + failure.seconds else math.inf
 
 
 class NoReadinessProbe(Kind):
