@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import cluster
 from cluster._base import compiled
@@ -26,6 +26,7 @@ from cluster._experiments.campaign.job import Job, Task, TaskResult
 from cluster._experiments.campaign.result import result_from_data
 
 ROOT = Path(cluster.__file__).parents[1]
+_WORKER = "cluster._experiments.campaign.worker"
 TAIL = 65536
 """Bytes of a dead worker's standard error that are looked at. Python's report of a fatal error has to fit."""
 
@@ -41,15 +42,7 @@ class WorkerProcess:
         self.ready = False
         self._errors = tempfile.TemporaryFile()
         self._splitter = frames.Splitter()
-        path = os.pathsep.join(part for part in (str(ROOT), os.environ.get("PYTHONPATH", "")) if part)
-        self.process = subprocess.Popen(
-            [sys.executable, "-P", "-m", "cluster._experiments.campaign.worker"],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=self._errors,
-            env={**os.environ, **compiled.environment(), "PYTHONHASHSEED": str(number + 1), "PYTHONPATH": path},
-            start_new_session=True,
-        )
+        self.process = start_module(_WORKER, number + 1, subprocess.PIPE, subprocess.PIPE, self._errors)
         first = {"target": job.target, "arguments": dict(job.arguments), "name": self.name, "program": program()}
         self._send(first)
 
@@ -97,20 +90,34 @@ class WorkerProcess:
             self.process.kill()
         status = self.process.wait()
         self.end_input()
-        how = f"was ended by signal {-status}" if status < 0 else f"ended with status {status}"
-        last = self._stderr_tail()
-        return f"{how}: {last}" if last else how
-
-    def _stderr_tail(self) -> str:
-        with self._errors as errors:
-            size = errors.seek(0, os.SEEK_END)
-            errors.seek(max(0, size - TAIL))
-            lines = errors.read().decode(errors="replace").strip().splitlines()
-        # Python gives the cause of a fatal error first, and then its stacks and its extension modules.
-        lines = [line for line in lines if line.startswith("Fatal Python error:")][:1] or lines
-        return lines[-1].strip() if lines else ""
+        with self._errors:
+            return describe_end(status, self._errors)
 
     def _send(self, message: Any) -> None:
         assert self.process.stdin is not None
         with suppress(BrokenPipeError):  # its end is seen where it is listened to
             frames.write(self.process.stdin, message)
+
+
+def start_module(module: str, hash_seed: int, stdin: int, stdout: int, errors: IO[bytes]) -> subprocess.Popen[bytes]:
+    """Starts one of our modules in a session of its own, which Ctrl-C does not reach."""
+    path = os.pathsep.join(part for part in (str(ROOT), os.environ.get("PYTHONPATH", "")) if part)
+    return subprocess.Popen(
+        [sys.executable, "-P", "-m", module],
+        stdin=stdin,
+        stdout=stdout,
+        stderr=errors,
+        env={**os.environ, **compiled.environment(), "PYTHONHASHSEED": str(hash_seed), "PYTHONPATH": path},
+        start_new_session=True,
+    )
+
+
+def describe_end(status: int, errors: IO[bytes]) -> str:
+    """Returns how a process has ended, with the most telling line of its standard error."""
+    how = f"was ended by signal {-status}" if status < 0 else f"ended with status {status}"
+    size = errors.seek(0, os.SEEK_END)
+    errors.seek(max(0, size - TAIL))
+    lines = errors.read().decode(errors="replace").strip().splitlines()
+    # Python gives the cause of a fatal error first, and then its stacks and its extension modules.
+    lines = [line for line in lines if line.startswith("Fatal Python error:")][:1] or lines
+    return f"{how}: {lines[-1].strip()}" if lines else how

@@ -1,0 +1,52 @@
+"""Simulates scenarios that begin alike, so that a pool can fork their common beginning instead of repeating it.
+
+A run has a *checkpoint* after its steady state, and one after each entry of its warm-up. No client has started by then,
+so it can go on as any scenario with the same beginning. It gives the run that `simulate` gives, without the digest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from cluster._base.errors import UsageError
+from cluster._experiments.execution.runner import Runner, run_to_end
+from cluster._experiments.history.run import Run
+from cluster._experiments.scenario import inspection
+from cluster._experiments.scenario.model import Scenario
+from cluster._world.sim import SimWorld
+
+
+def simulate_branch(first: Scenario, checkpoint: Callable[[], Scenario]) -> Run:
+    """Begins with `first`, and goes on at each checkpoint with the scenario that `checkpoint` returns, which may fork.
+
+    The world is not closed, so the process should end afterwards. Raises UsageError if a scenario begins otherwise."""
+    world = SimWorld(first.seed, tolerate_exits=True)
+    world.network.is_forkable = True
+    runner, warmed = Runner(world, first, first.seed), 0
+
+    def branch() -> None:
+        nonlocal warmed
+        scenario = world.outside_loop(checkpoint)
+        if scenario is not runner.scenario:
+            _check_alike(runner.scenario, scenario, warmed)
+            runner.continue_as(scenario)
+        warmed += 1
+
+    runner.at_checkpoint = branch
+    run_to_end(world, runner)
+    return runner.build_run(world.network.records, world.network.rules.counts())
+
+
+def _check_alike(one: Scenario, other: Scenario, warmed: int) -> None:
+    # An inspector of the store follows the timeline and the checks of its own scenario from the boot on.
+    is_inspected = any(inspection.users(one)) or any(inspection.users(other))
+    if is_inspected or _beginning(one, warmed) != _beginning(other, warmed):
+        raise UsageError(f"{other.name} does not begin as {one.name} does", place=other.place)
+
+
+def _beginning(scenario: Scenario, warmed: int) -> tuple[Scenario, bool]:
+    """Returns all that a run depends on until so many entries of its warm-up are over."""
+    unnamed = replace(scenario, name="", title="", text="", warm_up=scenario.warm_up[:warmed])
+    is_asked = any(workload.asks_service for workload in scenario.workloads)
+    return replace(unnamed, workloads=(), timeline=(), seconds=0.0, settle=0.0, checks=()), is_asked
