@@ -58,7 +58,7 @@ class YamlPart:
 
     @property
     def place(self) -> str:
-        return f"{self.file}:{self.line}"
+        return f"{self.file}:{self.line}" if self.line else self.file
 
     @property
     def is_mapping(self) -> bool:
@@ -167,8 +167,8 @@ def compose(text: str, file: str) -> YamlPart:
 
 
 def of_data(data: Any, file: str) -> YamlPart:
-    """Returns plain data as if it stood in the first line of a file."""
-    mark = yaml.Mark(file, 0, 0, 0, None, 0)
+    """Returns plain data as the parts of a file without lines."""
+    mark = yaml.Mark(file, 0, -1, 0, None, 0)
 
     def node(value: Any) -> yaml.Node:
         if isinstance(value, dict):
@@ -177,7 +177,7 @@ def of_data(data: Any, file: str) -> YamlPart:
             return yaml.SequenceNode(f"{TAG}seq", list(map(node, value)), mark)
         return yaml.ScalarNode(TAGS[type(value)], value if isinstance(value, str) else json.dumps(value), mark)
 
-    return YamlPart(node(data), file, 1)
+    return YamlPart(node(data), file, 0)
 
 
 def compose_all(text: str, file: str) -> list[YamlPart]:

@@ -29,8 +29,7 @@ class Server(NamedTuple):
 @dataclass(frozen=True)
 class Setup:
     """`questions` says how each Service is asked, and `calls` to which workloads each one has connected.
-    `start_times` has the seconds that each workload needed in the run without faults until it answered. `part` names
-    this setup if it has only a part of the application."""
+    `start_times` has the seconds that each workload needed in the run without faults until it answered."""
 
     application: Application
     stage: Stage
@@ -38,7 +37,6 @@ class Setup:
     questions: Mapping[Ref, Question] = field(default_factory=dict)
     calls: Mapping[Ref, frozenset[Ref]] = field(default_factory=dict)
     start_times: Mapping[Ref, float] = field(default_factory=dict)
-    part: str = ""
 
     @property
     def start_time(self) -> float:

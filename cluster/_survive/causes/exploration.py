@@ -11,7 +11,7 @@ from cluster._survive.application.model import ADDRESS, Ref
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes.outcomes import Outcome, assess
-from cluster._survive.trials import judging, parts, scenarios
+from cluster._survive.trials import judging, scenarios
 from cluster._survive.trials.executor import Bench, Step
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
@@ -36,29 +36,19 @@ class Explorer:
         self._planned = runs
 
     def explore(self, setup: Setup, aims: Aims, suffix: str = "") -> list[Outcome]:
-        """Returns what each fault did to each of its workloads."""
-        outcomes = self._strike(setup, aims, suffix)
-        outcomes.sort(key=lambda outcome: (list(FAULTS).index(outcome.trial.fault), outcome.trial.name))
-        self.notes |= dict.fromkeys(note for outcome in outcomes for note in outcome.notes)
-        return outcomes
+        """Returns what each fault did to each of its workloads.
 
-    def _strike(self, setup: Setup, aims: Aims, suffix: str) -> list[Outcome]:
-        """Where a pod runs is known only afterwards, so a fault on nodes may need a further round for the workloads
+        Where a pod runs is known only afterwards, so a fault on nodes may need a further round for the workloads
         that it has missed."""
-        if not any(aims.values()):
-            return []
-        setups = parts.split(setup, {ref for refs in aims.values() for ref in refs})
-        for part in setups:
-            if part.part:
-                self._bench.keep(part.stage.file, to_yaml(*part.stage.objects))
         outcomes: list[Outcome] = []
         waiting = dict(aims)
-        while batch := self._plan(setups, waiting, suffix):
-            part_of = {trial.name: part for trial, part in batch}
-            for trial, seen in self._bench.perform([trial for trial, _ in batch]):
-                outcomes.append(assess(part_of[trial.name], trial, seen))
+        while batch := self._plan(setup, waiting, suffix):
+            for trial, seen in self._bench.perform(batch):
+                outcomes.append(assess(setup, trial, seen))
                 waiting[trial.fault] = _without(waiting[trial.fault], _dealt_with(trial, seen))
                 self._report(setup, outcomes[-1], is_proof=bool(suffix))
+        outcomes.sort(key=lambda outcome: (list(FAULTS).index(outcome.trial.fault), outcome.trial.name))
+        self.notes |= dict.fromkeys(note for outcome in outcomes for note in outcome.notes)
         return outcomes
 
     def keep(self, setup: Setup, trial: Trial, harms: Mapping[Ref, Harm], *, awaits_drain: bool) -> str:
@@ -84,20 +74,17 @@ class Explorer:
         self._bench.keep(scenario_file(trial), to_yaml({**scenarios.with_requests(document), "checks": checks}))
         return scenario_file(trial)
 
-    def _plan(self, setups: Sequence[Setup], waiting: Aims, suffix: str) -> list[tuple[Trial, Setup]]:
+    def _plan(self, setup: Setup, waiting: Aims, suffix: str) -> list[Trial]:
         batch = []
         for fault, refs in waiting.items():
-            for part in setups:
-                workloads = [part.application.workloads[ref] for ref in refs if ref in part.application.workloads]
-                groups = [
-                    [each.ref for each in group] for group in scenarios.groups(part, fault, workloads, self._first)
-                ]
-                groups += [[ref] for ref in refs if ref.kind == ADDRESS]
-                batch += [(scenarios.trial_of(part, fault, group, suffix), part) for group in groups]
+            workloads = [setup.application.workloads[ref] for ref in refs if ref.kind != ADDRESS]
+            groups = [[each.ref for each in group] for group in scenarios.groups(setup, fault, workloads, self._first)]
+            groups += [[ref] for ref in refs if ref.kind == ADDRESS]
+            batch += [scenarios.trial_of(setup, fault, group, suffix) for group in groups]
         self._planned += len(batch)
         # A quick result comes first, and then the longest runs, so that no worker is left alone with one.
-        batch[1:] = sorted(batch[1:], key=lambda pair: pair[0].fault not in _LONG)
-        return _with_gaps(batch) if setups[0].is_real else batch
+        batch[1:] = sorted(batch[1:], key=lambda trial: trial.fault not in _LONG)
+        return _with_gaps(batch) if setup.is_real else batch
 
     def _report(self, setup: Setup, outcome: Outcome, *, is_proof: bool) -> None:
         self.runs += 1
@@ -109,12 +96,12 @@ class Explorer:
         self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, outcome.problem, is_proof))
 
 
-def _with_gaps(batch: Sequence[tuple[Trial, Setup]]) -> list[tuple[Trial, Setup]]:
+def _with_gaps(batch: Sequence[Trial]) -> list[Trial]:
     """Puts two other trials after each on nodes. Those begin with many rollouts, and together overload the machine."""
-    heavy = [pair for pair in batch if FAULTS[pair[0].fault].strikes_nodes]
-    ordered = [pair for pair in batch if not FAULTS[pair[0].fault].strikes_nodes]
-    for number, pair in enumerate(heavy):
-        ordered.insert(1 + 3 * number, pair)
+    heavy = [trial for trial in batch if FAULTS[trial.fault].strikes_nodes]
+    ordered = [trial for trial in batch if not FAULTS[trial.fault].strikes_nodes]
+    for number, trial in enumerate(heavy):
+        ordered.insert(1 + 3 * number, trial)
     return ordered
 
 

@@ -20,7 +20,7 @@ from cluster._survive.causes.kinds import mistakes_in
 from cluster._survive.causes.kinds.kind import Mistake, Reading
 from cluster._survive.phrases import listed
 from cluster._survive.refusals import refuse_all
-from cluster._survive.trials import judging, parts, scenarios
+from cluster._survive.trials import judging, scenarios
 from cluster._survive.trials.executor import Bench
 from cluster._survive.trials.observation import Observation, Request
 from cluster._survive.trials.stalls import why_stuck
@@ -53,15 +53,15 @@ def first_run(application: Application, options: Options, bench: Bench, running:
     while True:
         if running is None:
             bench.keep(OBJECTS, to_yaml(*setup.stage.objects))
-        observations = _start_each_part(setup, ways, bench)
-        seen, runs = _together(observations), runs + len(observations)
+        ((_, seen),) = bench.perform([scenarios.first_trial(setup, ways)])
+        runs += 1
         if not seen.problem:
             break
         stuck = seen.unsteady & setup.application.workloads.keys()
         ways = {ref: own for ref, own in ways.items() if stuck.isdisjoint(application.services[ref].workloads)}
         if setup.is_real or not stuck or not ways:
             raise UsageError("\n".join([f"the application could not start: {seen.problem}", *seen.explanation]))
-        unstarted = {ref: why_stuck(each, ref) for each in observations for ref in sorted(stuck & each.unsteady)}
+        unstarted = {ref: why_stuck(seen, ref) for ref in sorted(stuck)}
         reading = replace(reading, unstarted={**reading.unstarted, **unstarted})
         rest = setup.application.without(stuck)
         setup = Setup(rest, stage_for(rest, options, OBJECTS, stage.topology), options)
@@ -71,29 +71,6 @@ def first_run(application: Application, options: Options, bench: Bench, running:
         _try_the_judge(setup, options.judge, bench)
         runs += 1
     return FirstRun(setup, seen, replace(reading, silent=silent), (*notes, *stage.notes, *_gaps(setup)), runs)
-
-
-def _start_each_part(setup: Setup, ways: Ways, bench: Bench) -> list[Observation]:
-    batch = []
-    for part in parts.split(setup, setup.application.workloads):
-        if part.part:
-            bench.keep(part.stage.file, to_yaml(*part.stage.objects))
-        batch.append(scenarios.first_trial(part, {ref: ways[ref] for ref in ways if ref in part.application.services}))
-    by_name = {trial.name: seen for trial, seen in bench.perform(batch)}
-    return [by_name[trial.name] for trial in batch]
-
-
-def _together(observations: Sequence[Observation]) -> Observation:
-    """Returns what the runs of all parts have shown, as if they had been one."""
-    failed = [seen for seen in observations if seen.problem]
-    return replace(
-        (failed or observations)[0],
-        explanation=tuple(line for seen in failed or observations for line in seen.explanation),
-        requests={name: own for seen in observations for name, own in seen.requests.items()},
-        pods=tuple(pod for seen in observations for pod in seen.pods),
-        since=max(seen.since for seen in observations),
-        unsteady=frozenset[Ref]().union(*(seen.unsteady for seen in observations)),
-    )
 
 
 def _try_the_judge(setup: Setup, judge: Judge, bench: Bench) -> None:

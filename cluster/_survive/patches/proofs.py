@@ -21,6 +21,7 @@ from cluster._survive.causes.outcomes import Outcome
 from cluster._survive.trials.executor import Bench
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
+from cluster._survive.trials.parts import part_for
 from cluster._survive.trials.scenarios import Trial
 from cluster._survive.trials.strips import Strip
 
@@ -60,9 +61,9 @@ class Prover:
                 return
             name = "mended" if number == 1 else f"mended-{number}"
             patches = (patch for lead in self._patched() for patch in lead.mend.patches)
-            mended = self._staged(self._setup.application.patched(patches), name)
             wanted = {aim for lead in fresh for aim in self._aims_for(lead)}
-            outcomes = self._explorer.explore(mended, _fitting(mended, wanted), f"-{name}")
+            mended = self._staged(self._setup.application.patched(patches))
+            outcomes = self._explore(mended, wanted, name)
             if harmful := self._withdraw_harmful(outcomes):
                 # What these runs have shown of other patches may be the work of the withdrawn ones.
                 fresh = [lead for lead in self._patched() if lead in fresh or lead.cause.workload in harmful]
@@ -87,13 +88,13 @@ class Prover:
             return {}
         whole = self._setup.application
         unstarted = rendered.workloads.keys() - whole.workloads.keys()
-        mended = self._staged(whole.with_other(rendered.without(unstarted).manifests.values()), name)
+        mended = self._staged(whole.with_other(rendered.without(unstarted).manifests.values()))
         if missing := [ref for ref in (*whole.workloads, *self._setup.questions) if ref not in rendered.manifests]:
             return {lead.cause: f"with it there is no {whole.title_of(missing[0])} any more" for lead in leads}
         doubtful = [lead for lead in leads if self._is_concerned(lead, mended, changed)]
         wanted = {(lead.sightings[0].incident.fault, lead.cause.other or lead.cause.workload) for lead in doubtful}
         wanted |= {(fault, ref) for lead in doubtful for fault in lead.mend.guards for ref in self._room_of(lead)}
-        outcomes = self._explorer.explore(mended, _fitting(mended, wanted), f"-{name}")
+        outcomes = self._explore(mended, wanted, name)
         failures = {}
         for lead in doubtful:
             proof = self._proof(lead, mended, outcomes)
@@ -148,11 +149,19 @@ class Prover:
         others = (lead for lead in self._patched() if lead is not but)
         return tuple(self.patch_file(lead) for lead in others if lead.cause.workload in self._setup.needs[service])
 
-    def _staged(self, application: Application, name: str) -> Setup:
+    def _staged(self, application: Application, file: str = OBJECTS) -> Setup:
         setup = self._setup
-        stage = stage_for(application, setup.options, f"{name}.{OBJECTS}", setup.stage.topology)
-        self._bench.keep(stage.file, to_yaml(*stage.objects))
-        return replace(setup, application=application, stage=stage)
+        stage = stage_for(application, setup.options, file, setup.stage.topology)
+        questions = {ref: question for ref, question in setup.questions.items() if ref in application.services}
+        return replace(setup, application=application, stage=stage, questions=questions)
+
+    def _explore(self, mended: Setup, wanted: Collection[tuple[str, Ref]], name: str) -> list[Outcome]:
+        """Real programs call each other, so only the simulator can leave out the workloads that are not concerned."""
+        application = mended.application if mended.is_real else part_for(mended.application, {ref for _, ref in wanted})
+        part = self._staged(application, f"{name}.{OBJECTS}")
+        if wanted:
+            self._bench.keep(part.stage.file, to_yaml(*part.stage.objects))
+        return self._explorer.explore(part, _fitting(part, wanted), f"-{name}")
 
     # ── what to run ──────────────────────────────────────────────────────────────────────────────────────────
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import os
 import sys
-from collections.abc import Iterable
 from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
@@ -34,9 +33,9 @@ class Cache:
     def _release(self) -> str:
         return f"{source()} {sys.version}" if self._is_on else ""
 
-    def name_for(self, texts: Iterable[str]) -> str:
+    def name_for(self, inputs: object) -> str:
         """Returns a name that only a run with these inputs has, under this release."""
-        return _digest(repr([self._release, *texts]).encode()).hex()
+        return _digest(repr([self._release, inputs]).encode()).hex()
 
     def result(self, name: str) -> Result | None:
         if not self._is_on:

@@ -1,7 +1,7 @@
-"""The job of a pool's workers: one trial, whose observation goes back with its result.
+"""The job of a pool's workers: one trial on real containers, whose observation goes back with its result.
 
 Each task is a variant with the scenario's `text` and `name`, the `files` that it names, and the `variables` for its
-headers. A real one may name a running `cluster`, and the store of the `images`.
+headers. It may name a running `cluster`, and the store of the `images`. Simulated ones are in `simulated_job.py`.
 """
 
 from __future__ import annotations
@@ -24,12 +24,10 @@ from cluster._entrances.admin import runs
 from cluster._entrances.admin.real_hunt import load
 from cluster._experiments.campaign.job import Job, SeedFunction
 from cluster._experiments.campaign.result import Result
-from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.run_log import ignore_progress
-from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history.run import Run
-from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.scenario import reader, writer
 from cluster._experiments.scenario.model import Scenario
 from cluster._survive.trials import serialization
@@ -79,22 +77,16 @@ def standing_alone(order: Mapping[str, Any]) -> Scenario:
 def _play(order: Mapping[str, Any]) -> Result:
     os.environ.update(order["variables"])
     scenario = scenario_of(order)
-    samples: list[load.Sample] = []
-    if scenario.worlds == ("sim",):
-        run = simulate(scenario, scenario.seed)
-    else:
-        with load.sampling() as samples:
-            run = asyncio.run(_on_containers(scenario, order))
+    with load.sampling() as samples:
+        run = asyncio.run(_on_containers(scenario, order))
     if run.meta.interrupted:
         raise KeyboardInterrupt
     seen = observe(run)
     # Programs that start together may fill the machine, and so may the rollouts before a fault. Neither is judged.
     judged_from = run.meta.phases.get("timeline", (0.0, 0.0))[0] if seen.problem else seen.since
     overload = load.overload(samples, judged_from) if samples else ""
-    if order["explains"] and (seen.problem or seen.given_up):
-        seen = replace(seen, explanation=tuple(explanation_lines(run, evaluate(run, ()))))
-    result = Result(scenario.seed, "holds", "the trial was made", virtual=run.meta.seconds, overload=overload)
-    return replace(result, findings=("harm",) if _may_blame(seen, order) else (), parcel=serialization.pack(seen))
+    result = serialization.result_of(run, seen, explains=order["explains"])
+    return replace(result, overload=overload, findings=("harm",) if _may_blame(seen, order) else ())
 
 
 def _may_blame(seen: Observation, order: Mapping[str, Any]) -> bool:

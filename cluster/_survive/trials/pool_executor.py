@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
@@ -12,8 +13,9 @@ from pathlib import Path
 from cluster._base.state_search import find_images
 from cluster._entrances.admin.real_hunt.load import Room
 from cluster._entrances.admin.real_hunt.player import Order, Player
+from cluster._experiments.campaign.fork_pool import CAN_FORK, ForkPool
 from cluster._experiments.campaign.job import Job
-from cluster._experiments.campaign.pool import PATIENCE, WorkerPool
+from cluster._experiments.campaign.pool import WorkerPool
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._survive.application.yaml_files import to_yaml
@@ -30,6 +32,9 @@ _REAL_PATIENCE = 3600.0
 _ENDING = 60.0
 """Seconds in which a worker has to take its cluster down, or heal the user's."""
 _MOST_AT_ONCE = 8
+_REPLAY, _BRANCH = (f"cluster._survive.trials.simulated_job:{name}" for name in ("prepare", "branch"))
+_AFTER_STEADY = ("name", "title", "warmUp", "workloads", "timeline", "duration", "settle", "checks")
+"""Trials that differ only in these fields have the same run up to their steady state."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,20 +99,19 @@ class Workshop:
         self._cache.prune()
 
     def _order(self, trial: Trial) -> Order:
-        means, text = self._means, to_yaml(trial.document)
+        means, document = self._means, trial.document
         files = {trial.objects: self._texts[trial.objects]} if trial.objects else {}
-        arguments = {
-            "target": job.TARGET,
-            "name": trial.name,
-            "files": files,
-            "explains": not trial.fault,
-            "cluster": str(means.cluster) if trial.is_running else "",
-            "images": str(find_images(means.home)) if means.is_real else "",
-            "variables": dict(means.variables or {}),
-        }
-        name = self._cache.name_for([text, *files.values()])
+        name = self._cache.name_for([document, files])
+        arguments = {"files": files, "explains": not trial.fault, "variables": dict(means.variables or {})}
+        if not means.is_real:
+            steady = files, {field: value for field, value in document.items() if field not in _AFTER_STEADY}
+            checkpoints = list(map(self._cache.name_for, [steady, *document.get("warmUp", ())]))
+            arguments |= {"document": document, "checkpoints": checkpoints}
+            return Order(name, document["seed"], "", arguments=arguments)
+        cluster, images = str(means.cluster) if trial.is_running else "", str(find_images(means.home))
+        arguments |= {"target": job.TARGET, "name": trial.name, "cluster": cluster, "images": images}
         # In a running cluster the trials would disturb each other, and a rollout could not be repeated.
-        return Order(name, trial.document["seed"], text, is_alone=trial.is_running, arguments=arguments)
+        return Order(name, document["seed"], to_yaml(document), is_alone=trial.is_running, arguments=arguments)
 
     def _open_player(self, example: Order) -> Player:
         means = self._means
@@ -116,7 +120,10 @@ class Workshop:
         cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
         # A simulated run uses one core. A cluster of processes mostly waits, but its requests fail if it is starved.
         most = means.jobs or min(_MOST_AT_ONCE, cores + cores // 2 if means.is_real else cores)
-        pool = WorkerPool(job.LOCAL, most, _REAL_PATIENCE if means.is_real else PATIENCE)
+        if CAN_FORK and not means.is_real:
+            forks = self._stack.enter_context(closing(ForkPool(_BRANCH, most)))
+            return Player(forks, self._cache, lambda: sys.maxsize)  # it chooses among all trials those that can begin
+        pool = WorkerPool(job.LOCAL, most, _REAL_PATIENCE) if means.is_real else WorkerPool(Job(_REPLAY), most)
         self._stack.callback(pool.dismiss, _ENDING if means.is_real else 0.0)
         return Player(pool, self._cache, lambda: most, Room() if means.is_real and not means.jobs else None)
 
@@ -129,7 +136,7 @@ class Workshop:
         if means.is_real:
             pool = DaskRuns(means.dask, job.standing_alone({"text": example.text, **example.arguments}))
         else:
-            pool = DaskPool(Job(job.TARGET), means.dask)
+            pool = DaskPool(Job(_REPLAY), means.dask)
         self._stack.enter_context(closing(pool))
         return Player(pool, self._cache, lambda: min(pool.size, means.jobs or pool.size))
 

@@ -68,11 +68,8 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
 
     # First every port has to take connections. A program may need a little longer until it has its dependencies.
     timeline = [answering(-1, 30.0), answering(0, 6.0)]
-    if not ways:
-        timeline = [{"wait": "100ms"}]
-    name = "-".join(filter(None, (FIRST, setup.part)))
-    document = _document(setup, name, "Every Service answers", clients, timeline, fast=False)
-    return Trial(name, "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
+    document = _document(setup, FIRST, "Every Service answers", clients, timeline, fast=False)
+    return Trial(FIRST, "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
 
 
 def judge_trial(setup: Setup) -> Trial:
@@ -93,7 +90,7 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     course = Course(setup, workloads, kind, fast=fast, address=address)
     back_off = _BACK_OFF if kind.withholds else 0.0
     timeline = [course.answering(30.0), *kind.entries(course), course.answering(back_off)]
-    aim = setup.part if kind.aim == "all" else application.distinct_name_of(refs[0]).replace(":", "-")
+    aim = "" if kind.aim == "all" else application.distinct_name_of(refs[0]).replace(":", "-")
     name = "-".join(filter(None, (fault, aim))) + suffix
     moment = moment_of(setup, fault, refs)
     clients = [*_clients_of(course), *_judge(setup)]

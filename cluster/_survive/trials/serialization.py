@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import fields, is_dataclass
+from dataclasses import fields, is_dataclass, replace
 from typing import Any
 
 import msgpack
 
-from cluster._experiments.history.run import Contact, Eviction
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.history.run import Contact, Eviction, Run
 from cluster._survive.application.model import Ref
 from cluster._survive.trials.observation import Observation, PodLife, Request, Ruling, Warned
 
@@ -16,8 +17,14 @@ _COLLECTIONS = (tuple, frozenset)
 _TYPES = (*_RECORDS, *_COLLECTIONS)
 
 
-def pack(seen: Observation) -> bytes:
-    return _pack(seen)
+def result_of(run: Run, seen: Observation, *, explains: bool) -> Result:
+    """Returns a worker's answer. If it `explains`, a run that went wrong brings the lines of its report."""
+    if explains and (seen.problem or seen.given_up):
+        from cluster._experiments.checkers.registry import evaluate  # slow imports that few runs need
+        from cluster._experiments.report.explanation import explanation_lines
+
+        seen = replace(seen, explanation=tuple(explanation_lines(run, evaluate(run, ()))))
+    return Result(run.meta.seed, "holds", "the trial was made", virtual=run.meta.seconds, parcel=_pack(seen))
 
 
 def unpack(parcel: bytes) -> Observation:
