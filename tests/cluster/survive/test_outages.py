@@ -111,9 +111,9 @@ def test_a_hang_is_blamed_on_what_lets_it_last(tmp_path):
         ("unwatched", "no-liveness-probe"): None,
         ("store", "single-instance"): None,
     }
-    # Three periods and a timeout at the worst phase, the hook and the 2 s that a kubelet gives after it, and the
-    # start. The initial delay is long over.
-    assert survival.table["hang"]["web.store"].harm.silence == pytest.approx(13 + 5 + 3, abs=0.6)
+    # Three periods and a timeout at the worst phase, the hook and the 2 s that a kubelet gives after it, the relist
+    # that finds it ended, and the start. The initial delay is long over.
+    assert survival.table["hang"]["web.store"].harm.silence == pytest.approx(13 + 5 + 1 + 3, abs=0.1)
     assert survival.left_down == ("web.unwatched", "web.store")
 
 

@@ -14,9 +14,9 @@ from cluster._survive.application.setup import LAG
 from cluster._survive.causes.kinds.evidence import SLACK, Call, Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
-from cluster._survive.trials.observation import Request
 from cluster._survive.causes.kinds.wiring import is_named_port
 from cluster._survive.trials import grounds
+from cluster._survive.trials.observation import Request
 
 _ASKING = ("httpGet", "exec", "grpc")
 _UNKNOWN = "no liveness probe shows what the program always answers, and a wrong probe would leave no pod ready"
