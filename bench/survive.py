@@ -1,6 +1,7 @@
 """Times `survive` on the tutorial's shop of three tiers: simulated, simulated in many copies, and on real containers.
 
 `--only` takes sim, copies, variants and containers. Variants are copies of which no two workloads are set up alike.
+The parts cpu-3, cpu-10, cpu-30, cpu-100 and cpu-containers measure the CPU of the whole command instead.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from pathlib import Path
 
 import yaml
 
+from bench._harness import survive_cpu
 from bench._harness.tutorial import MANIFESTS, build_images
 from bench.boot import LAUNCH
 from bench.rows import Options, Row, missing, row
@@ -26,7 +28,7 @@ from cluster._survive.report.sentences import report_of
 from cluster._survive.report.sentences.verdict import headline
 from cluster._world.proc.sandbox import support
 
-PARTS = ("sim", "copies", "variants", "containers")
+PARTS = ("sim", "copies", "variants", "containers", *survive_cpu.PARTS)
 COPIES = 10
 FAULTS: tuple[str, ...] = ()
 """The faults that are tried, or none for all."""
@@ -62,6 +64,8 @@ def run(options: Options) -> list[Row]:
             build_images(folder)
             real = [_measure(MANIFESTS, "proc", folder) for _ in range(rounds)]
             rows += [_row(_REAL, real), row("survive", f"{_REAL}, first result", [each.first for each in real], "s")]
+        if set(parts) & set(survive_cpu.PARTS):
+            rows += survive_cpu.rows(parts, rounds, FAULTS, folder)
     return rows
 
 

@@ -184,7 +184,7 @@ PARTS = {
         ),
     ),
     "survive": Part(
-        "--rounds 5",
+        "--rounds 5 --only sim,copies,variants,containers",
         (
             Figure("`survive` until its first line of progress", "first line of progress"),
             Figure("`survive` on three tiers, in the simulator", "three tiers in the simulator"),
@@ -204,6 +204,18 @@ PARTS = {
                 "`survive` on real containers, until its first result", "three tiers on real containers, first result"
             ),
         ),
+    ),
+    "survive-cpu": Part(
+        "--rounds 1 --only cpu-3,cpu-10,cpu-30,cpu-100,cpu-containers",
+        (
+            Figure("CPU of `survive` on 3 differing Services", "CPU, 3 differing Services", "4ea8d34f"),
+            Figure("CPU of `survive` on 10 differing Services", "CPU, 10 differing Services", "4ea8d34f"),
+            Figure("CPU of `survive` on 30 differing Services", "CPU, 30 differing Services", "4ea8d34f"),
+            Figure("The same for 100 Services, as a multiple of that for 30", "CPU of 100 Services, of that of 30"),
+            Figure("Peak memory of `survive` on 100 Services", "peak memory, 100 differing Services"),
+            Figure("CPU of `survive` on real containers", "CPU, three tiers on real containers", "4ea8d34f"),
+        ),
+        benchmark="survive",
     ),
     "scale": Part(
         "--rounds 5 --only 1x1000,3x1000,pods",

@@ -1,10 +1,12 @@
 """`bench survive` runs through with one fault, on the shop of the tutorial. Nothing says how fast."""
 
 import json
+import sys
 
 import pytest
 
 import bench.survive
+from bench._harness import differing_services, process_tree, survive_cpu
 from bench._harness.table import PARTS
 from bench._harness.tutorial import MANIFESTS
 from bench.rows import bars
@@ -12,6 +14,7 @@ from cluster._entrances.cli.main import main
 from cluster._survive.application.model import Application
 from cluster._survive.sources.reading import Sources
 from cluster._world.proc.sandbox import support
+from tests.cluster.survive.applications import application
 
 
 def measured(monkeypatch, capsys, only):
@@ -37,7 +40,9 @@ def test_the_shipped_shop_is_an_application_and_each_bar_is_in_the_table(tmp_pat
     copies = bench.survive._write_copies(MANIFESTS, tmp_path)
     services = Application(Sources([str(copies)]).read()).services.values()
     assert [len(each.workloads) for each in services] == [1] * 30
-    assert {figure.row for figure in PARTS["survive"].figures} == set(bars()["survive"])
+    assert {figure.row for name in ("survive", "survive-cpu") for figure in PARTS[name].figures} == set(
+        bars()["survive"]
+    )
 
 
 @pytest.mark.soak
@@ -48,3 +53,43 @@ def test_the_shop_on_real_containers(monkeypatch, capsys):
     whole, first = measured(monkeypatch, capsys, "containers")
     assert 0 < first["value"] < whole["value"]
     assert (whole["bar"], first["bar"]) == ("<= 150", "<= 30")
+
+
+def test_the_drawn_services_are_valid_and_differ():
+    objects = differing_services.application(30)
+    assert differing_services.application(100)[: len(objects)] == objects != differing_services.application(30, seed=1)
+    drawn = application(*objects)
+    assert [len(each.workloads) for each in drawn.services.values()] == [1] * 30
+    assert len({each.grace_period() for each in drawn.workloads.values()}) == 30
+
+
+DAEMON = """
+import os, time
+if not os.fork():
+    os.setsid()
+    while time.process_time() < 0.3:
+        pass
+"""
+
+
+@pytest.mark.proc
+def test_the_cpu_of_a_daemon_counts_although_it_outlives_its_command(tmp_path):
+    assert process_tree.measure([sys.executable, "-c", DAEMON], tmp_path, {}).cpu_seconds >= 0.3
+
+
+def test_a_cell_that_differs_is_counted_and_an_unknown_one_voids_the_figure():
+    ours = survive_cpu._Sample(1.0, 0.0, 2, {"kill/a": "down", "kill/b": "degraded"})
+    theirs = survive_cpu._Sample(4.0, 0.0, 5, {"kill/a": "down", "kill/b": "unknown", "hang/a": "down"})
+    row = survive_cpu._row("CPU, 10 differing Services", [ours], [theirs])
+    assert (row.ratio, row.holds) == (0.25, False)
+    assert "classes: 1 of 3" in row.detail
+    assert survive_cpu._row("CPU", [theirs]).data()["value"] is None
+
+
+@pytest.mark.soak
+@pytest.mark.proc
+def test_a_checkout_agrees_with_itself_as_its_peer(monkeypatch, capsys):
+    monkeypatch.setenv(survive_cpu.PEER, str(bench.survive.LAUNCH.parent))
+    [row] = measured(monkeypatch, capsys, "cpu-3")
+    assert row["ratio"] == pytest.approx(row["value"] / row["peer"])
+    assert row["detail"].endswith("classes: 3 of 3")
