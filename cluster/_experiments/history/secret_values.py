@@ -75,6 +75,7 @@ class Secrets:
         self._values: set[str] = set()
         self._names: set[str] = set(_OWN_NAMES)
         self._pattern: re.Pattern[str] | None = None
+        self._compiled_for = (0, 0)
         self.add(*sources)
 
     @classmethod
@@ -88,6 +89,9 @@ class Secrets:
     def add(self, *sources: Any) -> None:
         """Learns the values in plain data, which may be any part of a scenario or a list of objects."""
         self._by_place(sources)
+        if self._compiled_for == (sizes := (len(self._values), len(self._names))):
+            return  # both only grow, so nothing is new
+        self._compiled_for = sizes
         # A Secret often has the name of a database or a user, such as `postgres`, and a pod has that name too.
         names = " ".join(self._names)
         values = [value for value in self._values if len(value) >= MIN_LENGTH and value not in names]

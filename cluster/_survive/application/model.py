@@ -118,6 +118,7 @@ class Application:
         self.services = {Ref.of(obj): self._service(obj) for obj in self.objects("Service")}
         self._services = _grouped((ref, each.ref) for each in self.services.values() for ref in each.workloads)
         self._budgets = _grouped((ref, each) for each in self.objects(BUDGET) for ref in self.behind(Ref.of(each)))
+        self.idle_budgets = [each for each in self.objects(BUDGET) if not self.behind(Ref.of(each))]
 
     def _add(self, manifest: Manifest) -> Iterator[UsageError]:
         ref = Ref.of(manifest.object)

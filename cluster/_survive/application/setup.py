@@ -38,7 +38,7 @@ class Setup:
     calls: Mapping[Ref, frozenset[Ref]] = field(default_factory=dict)
     start_times: Mapping[Ref, float] = field(default_factory=dict)
 
-    @property
+    @cached_property
     def start_time(self) -> float:
         return max((self.start_times.get(ref, 0.0) for ref in self.application.workloads), default=0.0)
 
@@ -99,8 +99,14 @@ class Setup:
         is_open = self.options.stated(service.ref).keeps_alive is None and not service.is_local
         return self.is_real and is_open and self.questions[service.ref].protocol == "http"
 
+    @cached_property
+    def _called(self) -> frozenset[Ref]:
+        return frozenset().union(*self.calls.values())
+
     def callers(self, called: Iterable[Ref]) -> list[Workload]:
-        wanted = set(called)
+        wanted = self._called.intersection(called)
+        if not wanted:
+            return []
         return [workload for workload in self.workloads if wanted & self.calls.get(workload.ref, frozenset())]
 
     def room_of(self, workload: Ref) -> Ref | None:

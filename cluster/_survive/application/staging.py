@@ -13,7 +13,7 @@ from cluster._base.address_plan import USERS_MACHINE
 from cluster._containers.simulated.manifest import START_SECONDS
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.core.volume_views import NETWORK_DRIVER, ZONAL
-from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, list_or_empty, name_of, namespace_of
 from cluster._survive.application import stand_ins
 from cluster._survive.application.disks import disk_of, disks_of
 from cluster._survive.application.model import (
@@ -56,14 +56,6 @@ _ZONAL_CLASS: Object = {
     "parameters": {ZONAL: "true"},
     "volumeBindingMode": "WaitForFirstConsumer",
 }
-_OF_THE_USERS_NETWORK = (
-    "clusterIP",
-    "clusterIPs",
-    "externalIPs",
-    "healthCheckNodePort",
-    "ipFamilies",
-    "ipFamilyPolicy",
-)
 _LONGEST_SETTING = 200
 """Characters of a ConfigMap's value. A longer one is a file, which no simulated program reads."""
 _CLIENTS = ("127.0.0.1/32", f"{USERS_MACHINE}/32")
@@ -99,6 +91,16 @@ def stage_for(application: Application, options: Options, file: str, topology: T
     notes = (*topology.notes, *staging.notes())
     capacity = topology.capacities(application)
     return Stage(len(topology.nodes), topology.zones, objects, file, notes, topology=topology, capacity=capacity)
+
+
+def strip_addresses(service: Object) -> None:
+    """Removes the addresses and ports that only the user's own cluster can give to a Service."""
+    spec = dict_or_empty(service.get("spec"))
+    for name in ("clusterIP", "clusterIPs", "healthCheckNodePort", "ipFamilies", "ipFamilyPolicy"):
+        if spec.get(name) != "None":
+            spec.pop(name, None)
+    for port in list_or_empty(spec.get("ports")):
+        dict_or_empty(port).pop("nodePort", None)
 
 
 def _order(obj: Object) -> int:
@@ -139,8 +141,8 @@ class _Staging:
         return notes
 
     def _is_staged(self, obj: Object) -> bool:
-        if obj["kind"] == "PriorityClass" and name_of(obj).startswith("system-"):
-            return False  # every cluster has these
+        if obj["kind"] == "PriorityClass" and stand_ins.is_in_every_cluster(Ref.of(obj)):
+            return False
         if self._is_simulated:
             return obj["kind"] in _SIMULATED_KINDS
         if obj["kind"] in WEBHOOK_KINDS:
@@ -191,14 +193,9 @@ class _Staging:
 
     def _service(self, obj: Object, service: Service) -> list[Object]:
         spec = obj["spec"]
-        for name in _OF_THE_USERS_NETWORK:
-            spec.pop(name, None)
-        for port in spec.get("ports") or ():
-            port.pop("nodePort", None)
-        if not service.is_headless:
-            return [obj]
-        spec["clusterIP"] = "None"
-        if not (service.workloads and service.ports):
+        strip_addresses(obj)
+        spec.pop("externalIPs", None)
+        if not (service.is_headless and service.workloads and service.ports):
             return [obj]
         kept = {name: spec[name] for name in ("selector", "ports", "publishNotReadyAddresses") if name in spec}
         metadata = {"name": asked_name(service), "namespace": service.ref.namespace}

@@ -12,12 +12,12 @@ from cluster._survive.application.model import CLAIM, Application, Manifest, Ref
 from cluster._survive.refusals import refuse_all
 
 VALUE = "stand-in"
-_IN_EVERY_CLUSTER = (
-    ("ConfigMap", "kube-root-ca.crt"),
-    ("ServiceAccount", "default"),
-    ("PriorityClass", "system-cluster-critical"),
-    ("PriorityClass", "system-node-critical"),
-)
+
+
+def is_in_every_cluster(ref: Ref) -> bool:
+    if ref.kind == "PriorityClass":
+        return ref.name.startswith("system-")
+    return (ref.kind, ref.name) in (("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default"))
 
 
 def needed_keys(application: Application) -> dict[Ref, set[str]]:
@@ -26,7 +26,7 @@ def needed_keys(application: Application) -> dict[Ref, set[str]]:
     for owner, template in application.templates():
         for ref, keys in _needs(application, owner, template["spec"]):
             found.setdefault(ref, set()).update(keys)
-    return {ref: keys for ref, keys in found.items() if (ref.kind, ref.name) not in _IN_EVERY_CLUSTER}
+    return {ref: keys for ref, keys in found.items() if not is_in_every_cluster(ref)}
 
 
 def refuse_deleted_hooks(application: Application, hooks: Sequence[Manifest]) -> None:

@@ -72,10 +72,9 @@ class Files:
         found = hunks.hunks_of(before, self.changed[file], secrets.lines_in(before, is_source=True))
         if found:
             yield f"--- {old if file.exists() else '/dev/null'}\n+++ {new}\n"
-        for hunk in found:
-            # A short value is known only by its place in the file. In the diff, the filter knows it by its line.
-            secrets.add_values(line.text.strip() for line in hunk if line.is_secret)
-            yield hunks.text_of(hunk)
+        # A short value is known only by its place in the file. In the diff, the filter knows it by its line.
+        secrets.add_values(line.text.strip() for hunk in found for line in hunk if line.is_secret)
+        yield from map(hunks.text_of, found)
 
 
 def real_path(file: Path) -> Path:

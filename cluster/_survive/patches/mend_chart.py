@@ -20,13 +20,14 @@ from cluster._experiments.history.secret_values import SecretsAndCredentials
 from cluster._kubernetes.api import patch
 from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of
 from cluster._kubernetes.api.selectors import from_label_selector
-from cluster._survive.application.model import BUDGET, Manifest, Ref
+from cluster._survive.application.model import BUDGET, Manifest, Ref, field_at
+from cluster._survive.application.yaml_files import documents_in
 from cluster._survive.patches import yaml_edits
 from cluster._survive.patches.drafts import Files, Unfit
 from cluster._survive.patches.mending import Value, Wish, essence
 from cluster._survive.sources import chart_values
 from cluster._survive.sources.chart_values import VALUES, Key
-from cluster._survive.sources.charts import DEFAULT_RELEASE, Helm
+from cluster._survive.sources.charts import DEFAULT_RELEASE, Helm, files_of_values
 
 Objects = Mapping[Ref, Object]
 _MOST_TRIES = 8
@@ -53,6 +54,7 @@ class Chart:
         self._renderings = renderings
         self._chart = chart
         self._helm = helm
+        self._given_files = list(map(Path, files_of_values(helm.values)))
         self._objects: Objects = {Ref.of(each.object): each.object for each in manifests}
         self._values: Object = {}
         self._keys: dict[str, Key] = {}
@@ -64,19 +66,12 @@ class Chart:
 
     @cached_property
     def _known(self) -> dict[Key, Any]:
-        self._refuse_pipes()
+        if not all(file.is_file() for file in self._given_files):
+            raise Unfit("the values of its chart are in no file")
         known = chart_values.known_values(self._chart)
         for file in self._given_files:
             known |= _keys_of(file)
         return known
-
-    @property
-    def _given_files(self) -> list[Path]:
-        return [Path(name) for name in ",".join(self._helm.values).split(",") if name]
-
-    def _refuse_pipes(self) -> None:
-        if not all(file.is_file() for file in self._given_files):
-            raise Unfit("the values of its chart are in no file")
 
     def take(self, wish: Wish, others: Sequence[Wish]) -> None:
         """Finds the values for all of a wish. Raises Unfit if one is missing, and then keeps none of them.
@@ -178,8 +173,7 @@ class Chart:
 
     def _take_patch(self, wish: Wish, change: Object, others: Sequence[Wish]) -> None:
         ref = Ref.of(change)
-        wanted = patch.apply(self._objects[ref], {"spec": change["spec"]}, "strategic")
-        wanted = yaml_edits.in_order_of(self._objects[ref], wanted)
+        wanted = yaml_edits.patched(self._objects[ref], change["spec"])
         fields = [_Field(ref, path, _at(wanted, path)) for path in _paths(change["spec"])]
         for field in fields:
             name = field.path[-1]
@@ -302,10 +296,8 @@ class Chart:
 
 
 def _keys_of(file: Path) -> dict[Key, Any]:
-    keys: dict[Key, Any] = {}
-    for node in reader.parse(reader.read_text(file), str(file)).documents:
-        keys.update(chart_values.keys_in(reader.value_of(node, str(file))))
-    return keys
+    documents = documents_in(reader.read_text(file), str(file))
+    return dict(pair for document in documents for pair in chart_values.keys_in(document))
 
 
 def _leaves(keys: Mapping[Key, Any]) -> dict[Key, Any]:
@@ -339,7 +331,7 @@ def _file_for_new_values(given: Mapping[Path, Mapping[Key, Any]], secrets: Secre
 def _budgets(objects: Objects, workload: Ref) -> dict[Ref, Object]:
     """Returns the specs of the budgets that select its pods. A Deployment may stand for a Rollout."""
     own = objects.get(workload) or objects.get(workload._replace(kind="Rollout")) or {}
-    labels = labels_of(dict_or_empty(_at(own, ("spec", "template"))))
+    labels = labels_of(field_at(own, "spec", "template"))
     near = (ref for ref in objects if ref[:2] == (BUDGET, workload.namespace))
     specs = {ref: dict_or_empty(objects[ref].get("spec")) for ref in near}
     return {ref: spec for ref, spec in specs.items() if from_label_selector(spec.get("selector")).matches(labels)}
@@ -353,7 +345,7 @@ def _differing(old: Objects, new: Objects) -> set[Ref]:
 def _paths(spec: Object) -> Iterator[Key]:
     """Yields the fields that a patch of this spec changes. A container stands in a path by its name."""
     yield from (("spec", name) for name in spec if name != "template")
-    for name, value in dict_or_empty(dict_or_empty(spec.get("template")).get("spec")).items():
+    for name, value in field_at(spec, "template", "spec").items():
         path = ("spec", "template", "spec", name)
         if name not in ("containers", "initContainers"):
             yield path

@@ -7,10 +7,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from cluster._base.documents import reader
-from cluster._kubernetes.api import patch
 from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of
 from cluster._survive.application.model import Manifest, Ref
+from cluster._survive.application.yaml_files import documents_in
 from cluster._survive.patches import yaml_edits
 from cluster._survive.patches.drafts import Files, Unfit
 from cluster._survive.sources.manifest_files import read_named
@@ -31,23 +30,20 @@ class PlainFile:
             raise Unfit("its manifest is in no file")
         if patches:
             files.rewrite(self._file, lambda document: self._patched(document, patches))
-        for obj in added:
-            self._add(files, obj)
+        if added:
+            self._add(files, added)
 
-    def _add(self, files: Files, obj: Object) -> None:
+    def _add(self, files: Files, added: Sequence[Object]) -> None:
         text = files.text(self._file)
         if not yaml_edits.is_json(text):
-            files.write(self._file, yaml_edits.with_document(text, obj))
-        elif self._kinds_in(text) == ["List"]:
-            files.rewrite(self._file, lambda whole: {**whole, "items": [*whole["items"], obj]})
+            files.write(self._file, yaml_edits.with_documents(text, added))
+        elif [dict_or_empty(document).get("kind") for document in documents_in(text)] == ["List"]:
+            files.rewrite(self._file, lambda whole: {**whole, "items": [*whole["items"], *added]})
         else:
-            file = files.new_file(self._file.parent, f"{name_of(obj)}-{obj['kind'].lower()}", ".json")
-            files.write(file, json.dumps(obj, indent=2) + "\n")
-            self._beside.append(file)
-
-    def _kinds_in(self, text: str) -> list[Any]:
-        nodes = reader.parse(text.removeprefix("\ufeff"), str(self._file)).documents
-        return [dict_or_empty(reader.value_of(node, str(self._file))).get("kind") for node in nodes]
+            for obj in added:
+                file = files.new_file(self._file.parent, f"{name_of(obj)}-{obj['kind'].lower()}", ".json")
+                files.write(file, json.dumps(obj, indent=2) + "\n")
+                self._beside.append(file)
 
     def is_touched(self, files: Files) -> bool:
         return files.touches([self._file, *self._beside])
@@ -64,5 +60,5 @@ class PlainFile:
         metadata = dict_or_empty(obj.get("metadata"))
         ref = Ref(str(obj.get("kind")), str(metadata.get("namespace") or self._namespace), str(metadata.get("name")))
         for change in patches.get(ref, ()):
-            document = patch.apply(document, {"spec": change["spec"]}, "strategic")
-        return yaml_edits.in_order_of(obj, document)
+            document = yaml_edits.patched(document, change["spec"])
+        return document

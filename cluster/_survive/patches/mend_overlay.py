@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.documents import reader
-from cluster._kubernetes.api import patch
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
-from cluster._survive.application.model import Manifest, Ref
+from cluster._survive.application.model import Manifest, Ref, field_at
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.patches import yaml_edits
 from cluster._survive.patches.drafts import Files, mirrored, real_path
 from cluster._survive.sources import kustomizations
+from cluster._survive.sources.origins import name_before
 
 _MERGE_KEYS = {"containers": "name", "initContainers": "name", "topologySpreadConstraints": "topologyKey"}
 
@@ -28,6 +28,7 @@ class Overlay:
         self._folder = real_path(folder)
         self._file = kustomizations.file_in(self._folder) or self._folder / kustomizations.FILE_NAMES[0]
         self._fields = dict_or_empty(reader.load(reader.read_text(self._file), str(self._file)))
+        self._name_before = partial(name_before, self._fields)
         self._namespace = namespace
         self._manifests = {Ref.of(manifest.object): manifest for manifest in manifests}
 
@@ -54,11 +55,11 @@ class Overlay:
     def _spelled_out(self, ref: Ref, spec: Object) -> Object:
         """kustomize puts the entries of a patch first, so the patch names all containers to keep their order. And it
         tells constraints apart by more than their topologyKey, so those are given whole."""
-        pod = dict(_pod_of(spec))
+        pod = dict(field_at(spec, "template", "spec"))
         if not pod.keys() & _MERGE_KEYS.keys():
             return spec
         old = self._manifests[ref].object
-        new = _pod_of(yaml_edits.in_order_of(old, patch.apply(old, {"spec": spec}, "strategic"))["spec"])
+        new = field_at(yaml_edits.patched(old, spec), "spec", "template", "spec")
         for name in pod.keys() & _MERGE_KEYS.keys():
             if _MERGE_KEYS[name] != "name":
                 pod[name] = new.get(name)
@@ -66,11 +67,6 @@ class Overlay:
             given = {container["name"]: container for container in pod[name]}
             pod[name] = [given.get(each["name"], {"name": each["name"]}) for each in new[name]]
         return {**spec, "template": {**spec["template"], "spec": pod}}
-
-    def _name_before(self, name: str) -> str:
-        """A kustomization applies its patches before it changes names."""
-        prefix, suffix = (str(self._fields.get(key) or "") for key in ("namePrefix", "nameSuffix"))
-        return name.removeprefix(prefix).removesuffix(suffix)
 
     def _target(self, ref: Ref) -> Object:
         target = {"kind": ref.kind, "name": re.sub(r"\.", r"\\.", self._name_before(ref.name))}
@@ -112,10 +108,6 @@ class Overlay:
                     link.symlink_to(mirrored(mirror, real))
             copy = kustomizations.Kustomizations().at(mirrored(mirror, self._folder))
             return copy.read(self._namespace, is_named=True).manifests
-
-
-def _pod_of(spec: Object) -> Object:
-    return dict_or_empty(dict_or_empty(spec.get("template")).get("spec"))
 
 
 def _combined(first: Any, second: Any, name: str = "") -> Any:

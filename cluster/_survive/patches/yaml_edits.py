@@ -10,9 +10,9 @@ from typing import Any, NamedTuple, cast
 
 import yaml
 
-from cluster._base.documents import reader
-from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import UsageError
+from cluster._kubernetes.api import patch
+from cluster._survive.application.yaml_files import documents_in, dump
 
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _INDENTED_LIST = re.compile(r"^( *)(?:- )?[\w./-]+:[ \t]*\r?\n\1(?:  )? +- ", re.MULTILINE)
@@ -43,7 +43,7 @@ def rewritten(text: str, change: Callable[[Any], Any]) -> str:
 
     Raises UsageError or YAMLError for a text that does not parse, and ValueError if a document cannot be changed."""
     mark, text = ("\ufeff", text[1:]) if text.startswith("\ufeff") else ("", text)
-    old = _values(text)
+    old = documents_in(text)
     source = _Source(text)
     if not old:  # a file of values may be empty, or have only comments
         new = [change({})]
@@ -52,20 +52,17 @@ def rewritten(text: str, change: Callable[[Any], Any]) -> str:
         new = list(map(change, old))
         result = source.changed(old, new)
     with suppress(UsageError):
-        if _values(result) == new:
+        if documents_in(result) == new:
             return mark + result
     raise Shared if source.has_changed_anchor else ValueError("the text has not got the new values")
 
 
-def _values(text: str) -> list[Any]:
-    return [reader.value_of(node, "") for node in reader.parse_manifest(text, "").documents]
-
-
-def with_document(text: str, value: Any) -> str:
-    """Returns the text of a YAML file with a further document at its end, which is laid out as the others are."""
+def with_documents(text: str, values: Sequence[Any]) -> str:
+    """Returns the text of a YAML file with further documents at its end, which are laid out as the others are."""
     source = _Source(text)
+    lines = [line for value in values for line in ("---", *source.block(value))]
     is_open = not text.strip() or text.rstrip().endswith("\n---")
-    return source.appended(source.block(value) if is_open else ["---", *source.block(value)])
+    return source.appended(lines[1:] if is_open else lines)
 
 
 def is_json(text: str) -> bool:
@@ -268,12 +265,16 @@ class _Source:
     def _flow(self, value: Any) -> str:
         if self._is_json or (isinstance(value, str) and not value.isprintable()):
             return json.dumps(value)
-        listed = yaml.dump([value], Dumper=Dumper, default_flow_style=True, sort_keys=False, width=1 << 20)
-        return str(listed).strip()[1:-1]
+        listed = dump([[value]], default_flow_style=True, width=1 << 20)
+        return listed.strip()[1:-1]
 
 
 def _is_nested(value: Any) -> bool:
     return isinstance(value, dict | list) and bool(value)
+
+
+def patched(obj: Any, spec: Any) -> Any:
+    return in_order_of(obj, patch.apply(obj, {"spec": spec}, "strategic"))
 
 
 def in_order_of(old: Any, new: Any) -> Any:

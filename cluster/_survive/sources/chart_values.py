@@ -16,9 +16,9 @@ from cluster._base.errors import UsageError
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 
 Key = tuple[str, ...]
-VALUES = "values.yaml"
+VALUES, SCHEMA = "values.yaml", "values.schema.json"
 _IN_A_TEMPLATE = re.compile(r"\.Values((?:\.\w+)+)")
-_READ = (".yaml", ".yml", ".tpl", ".tgz")
+_READ = (".yaml", ".yml", ".tpl", ".tgz", SCHEMA)
 
 
 def known_values(chart: Path) -> dict[Key, Any]:
@@ -44,7 +44,7 @@ def _files(chart: Path) -> Iterator[tuple[Key, Key, str]]:
     """Yields for each file the key below which its chart has its values, its path within that chart, and its text.
 
     A chart comes after its subcharts, whose values it overrides."""
-    texts = [(*_subchart_of(path), text) for path, text in _texts(chart)]
+    texts = [(*_subchart_of(path), text) for path, text in texts_of(chart)]
     descriptions = {folders: _loaded(text) for folders, inner, text in texts if inner == ("Chart.yaml",)}
     for folders, inner, text in sorted(texts, key=lambda each: -len(each[0])):
         if inner:
@@ -83,7 +83,7 @@ def _subchart_of(path: PurePosixPath) -> tuple[Key, Key]:
     return above, parts
 
 
-def _texts(chart: Path) -> Iterator[tuple[PurePosixPath, str]]:
+def texts_of(chart: Path) -> Iterator[tuple[PurePosixPath, str]]:
     if chart.is_file():
         yield from ((PurePosixPath(*path.parts[1:]), text) for path, text in _unpacked(chart.read_bytes()))
         return

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-import tarfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -17,14 +16,14 @@ from cluster._kubernetes.api.conversion import served_versions
 from cluster._kubernetes.api.meta import Object, annotations_of, dict_or_empty, list_or_empty
 from cluster._survive.application.model import Manifest
 from cluster._survive.sources import rendering
+from cluster._survive.sources.chart_values import SCHEMA, texts_of
 from cluster._survive.sources.left_out import Reason, Unusable
 from cluster._survive.sources.manifest_files import Reading, invalid, manifest_of, read_rendered
 from cluster._survive.sources.variants import Identity, identity_of
 
 DEFAULT_RELEASE = "release"
 _LONGEST_RELEASE = 53
-_SCHEMA = "values.schema.json"
-_REMOTE_REFERENCE = re.compile(rb'"\$ref"\s*:\s*"https?:|"\$schema"\s*:\s*"https?:(?!//json-schema\.org/)')
+_REMOTE_REFERENCE = re.compile(r'"\$ref"\s*:\s*"https?:|"\$schema"\s*:\s*"https?:(?!//json-schema\.org/)')
 _COMPUTED_KINDS = {
     "authentication.k8s.io/v1": ("SelfSubjectReview", "TokenReview"),
     "authorization.k8s.io/v1": (
@@ -82,7 +81,7 @@ class Helm:
         options += [f"--api-versions={name}" for name in _served_apis()]
         options += [f"--values={file}" for file in self.values]
         options += [f"--set={setting}" for setting in self.settings]
-        if any(map(_REMOTE_REFERENCE.search, _schemas(chart))):
+        if any(_REMOTE_REFERENCE.search(text) for path, text in texts_of(chart) if path.name == SCHEMA):
             options.append("--skip-schema-validation")  # helm would download the schema that is referred to
         try:
             return rendering.render(chart, "helm", "template", self.release, os.path.abspath(chart), *options)
@@ -97,6 +96,11 @@ class Helm:
 
 def _anywhere_in(template: str, field: str) -> str:
     return template
+
+
+def files_of_values(options: Sequence[str]) -> list[str]:
+    """helm splits each argument of --values at commas."""
+    return [name for name in ",".join(options).split(",") if name]
 
 
 def is_chart(path: Path) -> bool:
@@ -143,29 +147,10 @@ def _served_apis() -> list[str]:
     return sorted(names)
 
 
-def _schemas(chart: Path) -> Iterator[bytes]:
-    """Yields the schemas for the values of the chart and its subcharts."""
-    if chart.is_dir():
-        if (chart / _SCHEMA).is_file():
-            yield (chart / _SCHEMA).read_bytes()
-        for subchart in filter(is_chart, chart.glob("charts/*")):
-            yield from _schemas(subchart)
-        return
-    try:
-        with tarfile.open(chart) as archive:
-            for member in archive:
-                if member.name.endswith(_SCHEMA) and (stream := archive.extractfile(member)):
-                    yield stream.read()
-    except (tarfile.TarError, OSError, EOFError):
-        return  # helm will say what is wrong
-
-
 def _template_above(lines: Sequence[str], start: int) -> str:
     """Returns the file in the chart that helm names in a comment above each document."""
-    for line in reversed(lines[: start + 1]):
-        if line.startswith("# Source: "):
-            return line.partition("/")[2]
-    return ""
+    above = (lines[number] for number in range(min(start, len(lines) - 1), -1, -1))
+    return next((line.partition("/")[2] for line in above if line.startswith("# Source: ")), "")
 
 
 def _words(obj: Object, annotation: str) -> list[str]:

@@ -9,7 +9,9 @@ from dataclasses import replace
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.kinds import KINDS, may_be_custom
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
-from cluster._survive.application.model import CLAIM, Manifest, Ref
+from cluster._survive.application import stand_ins
+from cluster._survive.application.model import CLAIM, Manifest, Ref, field_at
+from cluster._survive.application.staging import strip_addresses
 from cluster._survive.phrases import listed
 
 _RECORDS = (
@@ -17,7 +19,6 @@ _RECORDS = (
     *("CertificateSigningRequest", "IPAddress", "ServiceCIDR"),
 )
 """Kinds whose objects a cluster makes as it runs."""
-_IN_EVERY_NAMESPACE = (("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default"))
 _MADE_SECRETS = ("kubernetes.io/service-account-token", "helm.sh/release.v1")
 _SERVERS_ANNOTATIONS = (
     *("kubectl.kubernetes.io/last-applied-configuration", "deployment.kubernetes.io/", "deprecated.daemonset."),
@@ -137,11 +138,9 @@ def _claim_prefixes(obj: Object) -> list[tuple[str, str]]:
 
 def _is_in_every_cluster(obj: Object) -> bool:
     ref = Ref.of(obj)
-    if (ref.kind, ref.name) in _IN_EVERY_NAMESPACE or "kubernetes.io/bootstrapping" in meta.labels_of(obj):
-        return True
     if ref.kind in ("Service", "Endpoints", "EndpointSlice"):
         return (ref.namespace, ref.name) == ("default", "kubernetes")
-    return ref.kind == "PriorityClass" and ref.name.startswith("system-")
+    return stand_ins.is_in_every_cluster(ref) or "kubernetes.io/bootstrapping" in meta.labels_of(obj)
 
 
 def _is_over(obj: Object) -> bool:
@@ -174,15 +173,6 @@ def _remove(mapping: object, *names: str) -> None:
         dict_or_empty(mapping).pop(name, None)
 
 
-def _strip_service(service: Object) -> None:
-    spec = _spec(service)
-    _remove(spec, "clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort")
-    if spec.get("clusterIP") != "None":
-        _remove(spec, "clusterIP")
-    for port in list_or_empty(spec.get("ports")):
-        _remove(port, "nodePort")
-
-
 def _strip_pod(pod: Object) -> None:
     """Removes what admission and the scheduler have added. Admission refuses a priority that it has not set itself."""
     spec = _spec(pod)
@@ -204,8 +194,7 @@ def _strip_job(job: Object) -> None:
         return
     _remove(spec, "selector")
     _remove(job["metadata"].get("labels"), *_JOB_LABELS)
-    of_pods = dict_or_empty(dict_or_empty(spec.get("template")).get("metadata"))
-    _remove(of_pods.get("labels"), *_JOB_LABELS)
+    _remove(field_at(spec, "template", "metadata", "labels"), *_JOB_LABELS)
 
 
 def _strip_stateful_set(stateful_set: Object) -> None:
@@ -214,7 +203,7 @@ def _strip_stateful_set(stateful_set: Object) -> None:
 
 
 _STRIPPERS: dict[str, Callable[[Object], None]] = {
-    "Service": _strip_service,
+    "Service": strip_addresses,
     "Pod": _strip_pod,
     "Job": _strip_job,
     "StatefulSet": _strip_stateful_set,

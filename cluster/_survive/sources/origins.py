@@ -14,6 +14,11 @@ from cluster._entrances.admin.objects.manifests import Document
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
 
 
+def name_before(fields: Object, name: str) -> str:
+    """Returns a name as it is before the kustomization with these fields has changed it, which it does last."""
+    return name.removeprefix(str(fields.get("namePrefix") or "")).removesuffix(str(fields.get("nameSuffix") or ""))
+
+
 class Origins:
     """Reads the `files` only when it is first asked."""
 
@@ -58,11 +63,8 @@ class Origins:
             fields = dict_or_empty(reader.value_of(node, file))
         except (UsageError, ValueError):
             return ""
-        before = name.removeprefix(str(fields.get("namePrefix") or "")).removesuffix(
-            str(fields.get("nameSuffix") or "")
-        )
         for number, entry in enumerate(list_or_empty(fields.get("replicas"))):
-            if dict_or_empty(entry).get("name") in (name, before):
+            if dict_or_empty(entry).get("name") in (name, name_before(fields, name)):
                 return Document(fields, file, node).place_of(f"replicas[{number}].count")
         return ""
 

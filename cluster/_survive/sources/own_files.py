@@ -11,7 +11,7 @@ from pathlib import Path
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._survive.application.staging import SIMULATED_MARK
-from cluster._survive.application.yaml_files import OBJECTS, to_yaml
+from cluster._survive.application.yaml_files import OBJECTS, documents_in, to_yaml
 from cluster._survive.sources.output_filter import WARNING
 
 ANSWER, JUNIT = "survive.json", "junit.xml"
@@ -59,7 +59,7 @@ def _is_staged(file: Path, *, is_finished: bool) -> bool:
     if not is_finished and SIMULATED_MARK not in text:
         return False
     try:
-        objects = [reader.value_of(node, "") for node in reader.parse(text, "").documents]
+        objects = documents_in(text)
     except UsageError:
         return False
     return "\n  namespace: " in text and to_yaml(*objects) == text

@@ -81,7 +81,7 @@ class Sources:
 
     def _learn_secrets(self, *, is_refused: bool) -> None:
         paths = [file.path for file in self.files]
-        values = [name for name in ",".join(self.values).split(",") if name]
+        values = charts.files_of_values(self.values)
         self.output.secrets.add_names(filter(os.path.exists, [*self.paths, *paths, *values]))
         objects = [manifest.object for manifest in self.manifests]
         # The descriptions in a definition speak of tokens, and hold none.
@@ -97,8 +97,7 @@ class Sources:
             raise UsageError(f"{self.namespace!r} cannot be a namespace", place="--namespace", remedy=wrong)
         if self.release:
             charts.check_release(self.release)
-        # helm splits the argument at commas, and would download each part that is a URL.
-        for file in ",".join(self.values).split(","):
+        for file in charts.files_of_values(self.values):  # helm would download a URL
             if _URL.match(file.strip('" ')):
                 raise UsageError(f"{file} is not fetched", place="--values", remedy="download it, and name the file")
 

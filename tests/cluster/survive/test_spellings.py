@@ -62,13 +62,13 @@ def test_a_value_that_the_program_does_not_get_is_not_read():
     assert nature_of(*web(*stored("# or sqlite\ndriver: pg"), pod=mounted)) is None
 
 
-def sleeping(where, command):
+def sleeping(where, command, **spec):
     variable = from_key("configMapKeyRef")
     if where == "init":
         first = {"name": "wait", "image": "busybox", "command": command[:1], "args": command[1:], **variable}
-        return web(*stored("60"), container=HASTY, pod={"initContainers": [first]})
+        return web(*stored("60"), container=HASTY, pod={"initContainers": [first]}, **spec)
     hooked = HASTY | variable | {"lifecycle": {where: {"exec": {"command": command}}}}
-    return web(*stored("60"), container=hooked, pod={"terminationGracePeriodSeconds": 90})
+    return web(*stored("60"), container=hooked, pod={"terminationGracePeriodSeconds": 90}, **spec)
 
 
 def staged(app):
@@ -101,7 +101,8 @@ def test_the_grace_period_ends_a_hook():
 @pytest.mark.slow
 @pytest.mark.parametrize("where", ["init", "postStart"])
 def test_a_single_pod_is_down_while_its_successor_sleeps(tmp_path, where):
-    harm = survive(sleeping(where, ["sh", "-c", "sleep 1m"])[0], tmp_path, "delete").table["delete"]["web"].harm
+    app, _ = sleeping(where, ["sh", "-c", "sleep 1m"], strategy={"type": "Recreate"})  # so there is no patch to prove
+    harm = survive(app, tmp_path, "delete").table["delete"]["web"].harm
     assert (harm.outcome, harm.recovered) == ("down", True)
     assert 58 < harm.silence < 70
 

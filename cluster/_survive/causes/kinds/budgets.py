@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster._kubernetes.api import views
-from cluster._kubernetes.api.meta import Object, name_of
+from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.application import placement
 from cluster._survive.application.model import BATCH_KINDS, BUDGET, Application, Ref, Workload
 from cluster._survive.causes.kinds.evidence import Case
@@ -82,8 +82,7 @@ def _guards(it: Subject) -> tuple[str, ...]:
 
 
 def _idle_budget(it: Subject) -> Object | None:
-    budgets = it.application.objects(BUDGET, it.ref.namespace)
-    return next((budget for budget in budgets if not covered_by(it.application, budget)), None)
+    return next((budget for budget in it.application.idle_budgets if namespace_of(budget) == it.ref.namespace), None)
 
 
 class NoDisruptionBudget(Kind):
