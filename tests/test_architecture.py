@@ -77,6 +77,7 @@ GROUND = (
     "cluster._world.power",
     "cluster._world.reasons",
     "cluster._world.refusals",
+    "cluster._world.routine",
     "cluster._world.retransmission",
     "cluster._world.ruleset",
     "cluster._world.interface",
@@ -577,8 +578,8 @@ SHELLS_BY_FOLDER = {
     "cluster/_course/labs/hosts": "lease seam",
     "cluster/_kubernetes/scheduler": "binding component volume_binding",
     "cluster/_entrances/ui": "requests connection link_messages operations strikes watches",
-    "cluster/_world": "interface refusals rpc rpc_batching stream wire",
-    "cluster/_world/sim": "disk loop task world",
+    "cluster/_world": "interface refusals routine rpc rpc_batching stream wire",
+    "cluster/_world/sim": "disk loop routine task world",
     "nodes/_cloud": "component",
     "nodes/_kubelet": (
         "component container_lifecycle context node_disks nodeagent pod_metrics pod_volumes pods podworker "

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any, NamedTuple, Protocol
 
+from cluster._world.routine import ALL_ROUTINE, Routine
+
 Address = str
 """A host's name, which is its address on the bus: "store-0", "apiserver-1", "kubelet-2"."""
 
@@ -254,6 +256,7 @@ class Host:
     is_disabled: Callable[[str], bool] = _never_disabled
     """Returns whether a control run has switched off the mechanism of this name. That happens while the component
     runs, so it has to ask at each use."""
+    routine: Routine = ALL_ROUTINE
 
 
 Component = Callable[[Host], Awaitable[None]]

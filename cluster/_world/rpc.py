@@ -214,12 +214,13 @@ class Rpc:
         loop = asyncio.get_running_loop()
         sender.last_ping = loop.time()
         wait = self.keepalive
+        timer = self.host.routine.with_peer(sender.to)
         while not task.done():
-            await asyncio.sleep(wait)
+            await timer.sleep(wait)
             if task.done():
                 return
             now = loop.time()
-            if now - sender.last_ping > MAX_MISSED_KEEPALIVES * self.keepalive:
+            if now - max(sender.last_ping, timer.skipped_until()) > MAX_MISSED_KEEPALIVES * self.keepalive:
                 self._openers.pop(key, None)
                 task.cancel()
                 return

@@ -12,6 +12,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from math import inf
 from typing import Any
 
@@ -116,7 +117,10 @@ class StreamMultiplexer:
         self.readers[stream.id] = stream
         if stream.dst not in self.pinged:
             self.pinged.add(stream.dst)
-            asyncio.get_running_loop().call_later(self.keepalive, self._ping, stream.dst)
+            self._ping_later(stream.dst)
+
+    def _ping_later(self, server: Address) -> None:
+        self.host.routine.with_peer(server).call_later(self.keepalive, partial(self._ping, server))
 
     def _ping(self, server: Address) -> None:
         now = asyncio.get_running_loop().time()
@@ -128,7 +132,7 @@ class StreamMultiplexer:
         ids = [stream.id for stream in read if now - stream.opened >= self.keepalive / 2]
         if ids and not self.host.ports.refuse(server, PING):
             self.host.bus.send(server, PING, ids)
-        asyncio.get_running_loop().call_later(self.keepalive, self._ping, server)
+        self._ping_later(server)
 
     def refused(self, refusal: Refusal) -> None:
         """Breaks the streams that were opened until then. So a refused ping ends those whose reset was lost."""
@@ -199,7 +203,8 @@ class Stream:
 
     def check_alive(self, now: float) -> bool:
         """Whether the stream goes on; it ends when its server has been silent for too long."""
-        if not self._over and now - self._last > MAX_MISSED_KEEPALIVES * self._streams.keepalive:
+        heard = max(self._last, self._streams.host.routine.with_peer(self.dst).skipped_until())
+        if not self._over and now - heard > MAX_MISSED_KEEPALIVES * self._streams.keepalive:
             self._finish(StatusError("StreamBroken", f"{self.dst} has been silent on {self.kind}"))
         return not self._over
 

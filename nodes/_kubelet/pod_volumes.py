@@ -120,8 +120,9 @@ class PodVolumes:
                 worker.schedule_sync()
             if complete:
                 await self._finish_resizes()
+                refresh = None if context.host.routine.may_be_skipped else timing.volume_refresh
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(timing.volume_refresh):
+                    async with asyncio.timeout(refresh):
                         await outdated.wait()
             elif problems or not unattached:
                 failures += 1
@@ -226,7 +227,7 @@ class PodVolumes:
         context, worker = self._context, self._worker
         used = 0
         while used <= quantity.parse(limit):
-            await asyncio.sleep(context.config.timing.volume_measure)
+            await context.host.routine.on_machine().sleep(context.config.timing.volume_measure)
             used = await context.volume_store.used(worker.uid, Volume(name))
         failure = PodFailure("Evicted", f'Usage of EmptyDir volume "{name}" exceeds the limit "{limit}". ')
         context.emit(worker.pod, "Warning", failure.reason, failure.message)

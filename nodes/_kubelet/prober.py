@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import Object
-from nodes._kubelet.pod_timers import PodTimers, Ticker
+from nodes._kubelet.pod_timers import PodTimers, Ticker, next_tick
 from nodes._kubelet.probes import (
     PURPOSES,
     Health,
@@ -136,6 +136,15 @@ class Prober:
                     self._tasks.pop(purpose, None)  # the result is final
                     self.update()
                     return
+            if result.ok and state.outcome and result.until_outdated is not None:
+                await result.until_outdated()
+                state = self._resume(state)
+
+    def _resume(self, state: ProbeState) -> ProbeState:
+        """The next probe comes when it would have come if none had been left out."""
+        if ticker := self._ticker(state.spec.purpose):
+            ticker.resume()
+        return replace(state, due=next_tick(state.due, state.spec.period, self._context.host.clock.monotonic()))
 
     async def _probe(self, state: ProbeState) -> ProbeResult:
         spec = state.spec

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
@@ -178,6 +178,8 @@ class ExecResult:
 class ProbeResult:
     ok: bool
     message: str = ""
+    until_outdated: Callable[[], Awaitable[object]] | None = None
+    """A runtime that knows when the result could next differ gives a function that waits for that."""
 
 
 @dataclass(frozen=True, slots=True)

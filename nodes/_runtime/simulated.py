@@ -133,6 +133,8 @@ class SimulatedRuntime:
         self._on_exit: OnExit | None = None
         self._writing: set[asyncio.Task[None]] = set()
         self._faults = SimulatedFaults(host)
+        self._pod_changes: dict[str, asyncio.Event] = {}
+        """Has, by the uids of pods, what their skipped probes wait for."""
 
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
@@ -254,6 +256,20 @@ class SimulatedRuntime:
         return AttachedLog(self.logs(key, LogQuery(None if whole else 0, True)))
 
     async def probe(self, key: ContainerKey, action: Mapping[str, Any], timeout: float) -> ProbeResult:
+        began = self._host.clock.monotonic()
+        result = await self._probe(key, action, timeout)
+        # A probe that takes time can be under way when a fault comes.
+        is_routine = self._host.routine.may_be_skipped and result.ok and self._host.clock.monotonic() == began
+        if not is_routine or self._stages:  # a row of the stages can end a container's health at any time
+            return result
+        return replace(result, until_outdated=self._pod_changes.setdefault(key.pod, asyncio.Event()).wait)
+
+    def _outdate_probes(self, record: _Record) -> None:
+        """This concerns the whole pod, because one container may answer the probes of another."""
+        if change := self._pod_changes.pop(record.key.pod, None):
+            change.set()
+
+    async def _probe(self, key: ContainerKey, action: Mapping[str, Any], timeout: float) -> ProbeResult:
         record = self._records.get(key)
         if record is None or record.ended is not None:
             return ProbeResult(False, "the container does not run")
@@ -373,6 +389,7 @@ class SimulatedRuntime:
             killed = self._faults.apply(record.faults, record.key.name, new, now)
             if record.faults.rules == before:
                 continue
+            self._outdate_probes(record)
             if killed or (record.faults.memory and record.is_over_limit()):
                 record.killed_at, record.faults.killed = now, True
             if record.termed_at is not None and was_paused:  # a SIGTERM has waited for the end of the pause
@@ -482,6 +499,7 @@ class SimulatedRuntime:
         return True
 
     def _wake(self, record: _Record) -> None:
+        self._outdate_probes(record)
         for waiter in record.waiters:
             if not waiter.done():
                 waiter.set_result(None)

@@ -183,7 +183,7 @@ class Router:
         """The first attempt is nearly always the only one. Requests of one turn of the loop travel in one message."""
         target = self._leader or self.members[self._next]
         began = self._loop.time()
-        if began >= self._refresh_at:
+        if began >= self._refresh_at and not self._rpc.host.routine.with_peer(target).is_skipping():
             self._refresh_members(target)
         try:
             if write:

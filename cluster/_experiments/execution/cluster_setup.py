@@ -22,7 +22,7 @@ from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
 from cluster._experiments.execution.observer import Observer, leader_of
 from cluster._experiments.execution.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster._experiments.execution.workloads.register import PREFIX
-from cluster._experiments.scenario import crash_states, inspection
+from cluster._experiments.scenario import crash_states, inspection, skip_routine
 from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
 from cluster._experiments.scenario.federation import refusals
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
@@ -59,6 +59,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(text, place=scenario.place, remedy=remedy)
     for place, text, remedy in inspection.refusals(scenario, world):
         raise UsageError(text, place=place, remedy=remedy)
+    for text in skip_routine.refusals(scenario, world):
+        raise UsageError(text, place=scenario.place, remedy=skip_routine.REMEDY)
     engine(scenario.shape.engine)
     if joined is not None:
         check_pod_network_fits(scenario.shape.pod_network, joined, scenario.place)

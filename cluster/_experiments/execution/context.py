@@ -268,7 +268,8 @@ class RunContext:
             return base
         if self.inspector is not None:
             base = Spec("cluster._experiments.execution.inspection.component:run", base.config)
-        return configured(base, **{"trace": TRACE_INTERVAL, **self.scenario.shape.options})
+        trace = 0.0 if self.scenario.shape.skip_routine else TRACE_INTERVAL
+        return configured(base, **{"trace": trace, **self.scenario.shape.options})
 
     def __post_init__(self) -> None:
         for machine in workers(self.spec):

@@ -115,7 +115,8 @@ class Observer:
             self._informers[kind] = RecordingInformer(client, kind, context.log, OBSERVER, self.cache, store)
             self.cache.on_change(kind, lambda old, new: self._on_event())
         self._watch()
-        self._watchdog = asyncio.get_running_loop().create_task(self._keep_up())
+        if not client.rpc.host.routine.may_be_skipped:  # there is no other apiserver to turn to then
+            self._watchdog = asyncio.get_running_loop().create_task(self._keep_up())
         for name in context.member_names:
             await self.in_cluster(name).start(whole_history)
 
@@ -133,8 +134,11 @@ class Observer:
         the store, and watch through the apiserver that reached it. Returns whether the cache was behind."""
         if not self._informers or self.context.log.now() - self._last_event < QUIET:
             return False
+        client = await self.context.client()
+        if client.rpc.host.routine.with_peer(client.server).is_skipping():
+            return False
         try:
-            listed = await (await self.context.client()).with_timeout(PROBE_TIMEOUT).list("Lease", "kube-system")
+            listed = await client.with_timeout(PROBE_TIMEOUT).list("Lease", "kube-system")
         except StatusError:
             return False  # no apiserver reaches the store, so no object changes
         self._newest_lease = max(map(revision_of, listed["items"]), default=0)

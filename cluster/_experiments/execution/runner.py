@@ -148,6 +148,9 @@ class Runner:
         if any(inspection.users(self.scenario)):
             self._start_inspector()
         if self.context.environment.spec is None:
+            if self.scenario.shape.skip_routine:
+                assert isinstance(self.world, SimWorld)
+                self.world.skip_routine()
             await cluster_setup.boot(self.context)
         else:
             self.context.initial_states = {name: s.state for name, s in (await self.world.host_statuses()).items()}

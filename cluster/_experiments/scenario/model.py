@@ -188,6 +188,8 @@ class ClusterShape:
     charts: tuple[Chart, ...] = ()
     capacity: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """Maps the names of workers to the resources in which they differ from the usual ones, as quantities."""
+    skip_routine: bool = False
+    """Whether the simulator leaves out periodic work that no fault concerns."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -85,8 +85,9 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "startup": FieldSpec(
         "duration", "in the simulator, time until a container without a readiness or startup probe listens", 0.0
     ),
+    "skipRoutine": FieldSpec("flag", "in the simulator, leave out periodic work that no fault concerns", False),
 }
-SHAPE_NAMES = {"trackVolumes": "track_volumes", "podNetwork": "pod_network"}
+SHAPE_NAMES = {"trackVolumes": "track_volumes", "podNetwork": "pod_network", "skipRoutine": "skip_routine"}
 """Keys of the section that `ClusterShape` names otherwise."""
 
 MEMBER: Mapping[str, FieldSpec] = {

@@ -20,6 +20,7 @@ from cluster._experiments.scenario import (
     limits,
     own_client,
     own_programs,
+    skip_routine,
     target_semantics,
     tcp_options,
 )
@@ -70,6 +71,7 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
     parts = {where.place: where for _, where in (*reading.workloads, *reading.steps, *reading.checks)}
     for place, text, remedy in islice(inspection.refusals(scenario, "sim" if "sim" in scenario.worlds else "proc"), 1):
         reading.problems.add(parts.get(place, part), text, remedy)
+    _skipped_routine(scenario, given.get("cluster", part), reading)
     if scenario.real_images and "proc" not in scenario.worlds:
         reading.problems.add(given["realImages"], "the simulator runs no real images", "worlds: [proc]")
     if scenario.shape.only == "store":
@@ -89,6 +91,13 @@ def _warm_up(reading: ParseContext) -> None:
             reading.problems.add(where, "`at` counts from the start of the timeline", "use `after`")
         elif step.every and not (step.repeat or step.until):
             reading.problems.add(where, "it would never end", "add `repeat` or `until`")
+
+
+def _skipped_routine(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
+    world = "sim" if "sim" in scenario.worlds else "proc"
+    conditions = (condition for condition, _ in reading.conditions)
+    for text in skip_routine.refusals(scenario, world, walk_steps(scenario.timeline), conditions):
+        reading.problems.add(part, text, skip_routine.REMEDY)
 
 
 def _steady_references(scenario: Scenario, reading: ParseContext) -> None:
@@ -139,6 +148,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs += [("proc",)] if scenario.real_images or scenario.shape.charts or programs_of(scenario.shape) else []
     needs += [("proc",) for _ in queries(scenario)]
     needs += [("sim",) for _ in inspection.users(scenario)]
+    needs += [("sim",)] if scenario.shape.skip_routine else []
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
 

@@ -63,6 +63,7 @@ __all__ = ["Apiserver", "Config", "HttpsConfig", "run"]
 
 EXPIRY_SLICE = 1000
 """Events that are looked at before requests get their turn."""
+_HEARTBEAT_KINDS = frozenset(("Lease", "Node"))
 
 
 async def run(host: Host, config: Config) -> None:
@@ -280,9 +281,12 @@ class Apiserver:
     # ── by the clock ─────────────────────────────────────────────────────────────────────────────────────────
 
     async def _bookmarks(self) -> None:
+        """Some controllers wait for a bookmark after a change of another kind, but none does after a heartbeat."""
+        timer = self.host.routine.on_machine()
         while True:
             await asyncio.sleep(self.config.timing.bookmark)
-            self.broadcaster.bookmark(self.cache.revision)
+            if not timer.is_skipping() or self.broadcaster.changed_kinds - _HEARTBEAT_KINDS:
+                self.broadcaster.bookmark(self.cache.revision)
 
     async def _expire_events(self) -> None:
         """Every apiserver does it; a deletion that another has done already is none."""

@@ -118,6 +118,11 @@ class Candidate:
         written = lease["spec"].get("leaseDurationSeconds") or 0
         self.stretch = written / self.lease_duration if written > math.ceil(self.lease_duration) else 1.0
 
+    def count_as_renewed(self, time: float) -> None:
+        """A simulation has skipped the renewals until this time, because no other candidate could see them."""
+        if self.leading_since is not None:
+            self.leading_since = max(self.leading_since, time)
+
     def stop_leading(self) -> None:
         self.leading_since = None
 
@@ -189,6 +194,7 @@ class Elector:
         self._name = name
         self._subject = "leader:" + _COMPONENTS.get(name, name.removeprefix("kube-"))
         self._timing = timing
+        self._renewals = host.routine.on_machine()
         self.candidate = self._new_candidate(self._new_identity())
         client.fence = self._fence
 
@@ -201,6 +207,7 @@ class Elector:
         return Candidate(identity, timing.leader_lease, leads_for)
 
     def _fence(self) -> str:
+        self.candidate.count_as_renewed(self._renewals.skipped_until())
         # The loop's time may be that of the start of its turn, before a pause.
         if self._host.clock.monotonic() < self.candidate.leading_until() or self._host.is_disabled("standby"):
             return ""
@@ -266,6 +273,10 @@ class Elector:
         period = self._timing.leader_retry
         due = loop.time() + period
         while loop.time() < candidate.leading_until() and candidate.holder in ("", candidate.identity):
+            if self._renewals.is_skipping():
+                await self._renewals.sleep(period)
+                candidate.count_as_renewed(self._renewals.skipped_until())
+                continue
             try:
                 async with asyncio.timeout_at(candidate.leading_until()):
                     await asyncio.sleep(due - loop.time())

@@ -37,6 +37,8 @@ MAX_QUEUED = 1000
 """Events that wait to be written; further ones are dropped."""
 MAX_CORRELATED = 4096
 """Recent Events that are remembered to count repetitions."""
+_ROUTINE = ("ScalingReplicaSet", "SuccessfulCreate", "SuccessfulDelete", "Scheduled", "Pulling", "Created", "Started")
+"""Events with these reasons only repeat what the changes of the objects show."""
 _COMPONENTS = {"scheduler": "default-scheduler"}
 """Kubernetes' names of components that are called otherwise here."""
 
@@ -76,6 +78,9 @@ class EventRecorder:
     def record(self, about: Object, type: str, reason: str, message: str, source: str = "") -> None:
         """`source`: the component; "": the one that runs on this host."""
         now, source = self._host.clock.now(), source or self._component()
+        if reason in _ROUTINE and self._host.routine.may_be_skipped:
+            self._suffix(now)  # this draws a random number, without which the host's later choices would differ
+            return
         similar = (about.get("kind", ""), uid_of(about) or name_of(about), type, reason, source)
         key: Key = (*similar, message)
         if key not in self._queue and key not in self._correlated and self._is_one_of_many(similar):

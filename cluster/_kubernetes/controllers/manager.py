@@ -286,7 +286,7 @@ class Runner:
     async def _resync(self) -> None:
         while True:
             await self._enqueue_all()
-            await asyncio.sleep(self._timing.resync)
+            await self._host.routine.on_machine().sleep(self._timing.resync)
 
     async def _enqueue_all(self) -> None:
         keys = dict.fromkeys(self.controller.extra_keys)  # queued at the end, or each slice would repeat its owners

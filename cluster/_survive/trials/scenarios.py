@@ -200,6 +200,8 @@ def _cluster(setup: Setup, *, fast: bool) -> dict[str, Any]:
     cluster |= {"profile": "fast" if fast else "kubernetes", "objects": [stage.file], "capacity": stage.capacity}
     if setup.is_real:
         cluster |= {"journal": "events", "dns": True, "pack": 0}
+    else:
+        cluster["skipRoutine"] = True
     if setup.options.pod_network != LOOPBACK:
         cluster["podNetwork"] = setup.options.pod_network
     return cluster

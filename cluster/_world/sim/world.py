@@ -32,6 +32,7 @@ from cluster._world.sim.host import Boot, Machine, SimHost, SimNetwork, make_hos
 from cluster._world.sim.loop import SimLoop, set_rate
 from cluster._world.sim.mark_log import MarkLog
 from cluster._world.sim.owner import OWNER
+from cluster._world.sim.routine import RoutineTimers, SkippedRoutine
 from cluster._world.sim.schedule import parse_schedule
 from cluster._world.sim.task import SimTask
 
@@ -79,6 +80,11 @@ class SimWorld:
         self._rule_number = 0
         self._collecting = False
         self._ends: dict[Address, asyncio.Future[None]] = {}
+        self._routine: RoutineTimers | None = None
+
+    def skip_routine(self) -> None:
+        """Lets the hosts skip periodic work that no fault concerns (routine.py). Call it before the first starts."""
+        self._routine = RoutineTimers(self.network)
 
     def __enter__(self) -> SimWorld:
         self._collecting = gc.isenabled()
@@ -209,12 +215,14 @@ class SimWorld:
         if host.boot is not None and host.boot.parked is None:
             self.network.note(host, host.boot, "pause", {})
             host.boot.parked = []
+            self._update_routine()
 
     async def resume(self, name: Address) -> None:
         host = self._host(name)
         if host.boot is not None and host.boot.parked is not None:
             self.loop.release(host.boot)
             self.network.note(host, host.boot, "resume", {})
+            self._update_routine()
             self.network.redeliver(host)
 
     async def disable(self, mechanisms: Sequence[str]) -> None:
@@ -231,6 +239,7 @@ class SimWorld:
         for host in self.network.hosts.values():
             if host.machine.name == machine and host.boot is not None and not host.is_client:
                 set_rate(self.loop, host.boot, rate)
+        self._update_routine()
 
     async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
         """The cut concerns the hosts' disks. Simulated containers store no data, so no volume loses any."""
@@ -270,6 +279,7 @@ class SimWorld:
             rule = replace(rule, expires=self.time() + duration)
             self.loop.call_later(duration, self._expire, context=Context())
         self.network.rules.install(rule)
+        self._update_routine()
         self.network.rules_changed()
         return rule.id
 
@@ -289,6 +299,7 @@ class SimWorld:
         for rule in rules:
             self.note_fault(event, {"rule": rule.id})
         if rules:
+            self._update_routine()
             self.network.rules_changed()
 
     # ── hosts of the scenario itself ─────────────────────────────────────────────────────────────────────────
@@ -297,6 +308,7 @@ class SimWorld:
         host = self._add_host(name, machine, client=True)
         host.boots += 1
         boot = host.boot = Boot(name, host.boots)
+        self._update_routine()
         return self._interface(host, boot, Random(f"{self.seed}/{name}/1"))
 
     async def leave(self, name: Address) -> None:
@@ -307,6 +319,7 @@ class SimWorld:
         del self.network.hosts[name]
         for other in self.network.hosts.values():
             other.links.pop(name, None)
+        self._update_routine()
 
     # ── inside ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -330,7 +343,14 @@ class SimWorld:
             if not boot.dead:
                 self.marks.add(self.time(), host.name, name)
 
-        return make_host(self.network, host, boot, rng, _mark=mark)
+        interface = make_host(self.network, host, boot, rng, _mark=mark)
+        if self._routine is None:
+            return interface
+        return replace(interface, routine=SkippedRoutine(self._routine, host))
+
+    def _update_routine(self) -> None:
+        if self._routine is not None:
+            self._routine.update()
 
     def _is_long(self) -> bool:
         if self.network.is_forkable:
@@ -360,6 +380,7 @@ class SimWorld:
         host.machine.is_off = False
         host.boots += 1
         boot = host.boot = Boot(name, host.boots, host.machine.drift)
+        self._update_routine()
         context = copy_context()
         context.run(OWNER.set, boot)
         boot.run_as = context.copy().run
@@ -402,6 +423,7 @@ class SimWorld:
         if end is not None:
             end.set_result(None)
         host.boot = None
+        self._update_routine()
         host.watching.clear()
         self.network.reset_callers(host)
         if host.name in self._isolated:

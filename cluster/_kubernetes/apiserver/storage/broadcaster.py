@@ -107,6 +107,8 @@ class WatchBroadcaster:
         self._kinds: dict[str, _Watchers] = {kind: _Watchers() for kind in KINDS}
         self._wide: dict[CacheWatcher, Collection[str]] = {}
         """Watches of all kinds, each with the kinds that it leaves out."""
+        self.changed_kinds: set[str] = set()
+        """The kinds that have changed since all watches last got a bookmark."""
 
     def __len__(self) -> int:
         return len(self._wide) + sum(1 for kind in self._kinds.values() for _ in kind.all())
@@ -139,6 +141,7 @@ class WatchBroadcaster:
         """Deliver the changes, to each watch as one message. `drops_event`: whether a fault drops an event."""
         outbox: dict[CacheWatcher, list[bytes]] = {}
         for change in changes:
+            self.changed_kinds.add(change.kind)
             for watcher in self._interested(change):
                 type = watcher.selection.event_type(change)
                 if type and not (drops_event is not None and drops_event(watcher.user, change.kind)):
@@ -152,6 +155,7 @@ class WatchBroadcaster:
 
     def bookmark(self, revision: int) -> None:
         """Send a bookmark to every watch that does not have this revision yet."""
+        self.changed_kinds.clear()
         for kind, watchers in self._kinds.items():
             _bookmark(kind, watchers.all(), revision)
         _bookmark("", self._wide, revision)

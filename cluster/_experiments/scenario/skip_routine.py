@@ -1,0 +1,33 @@
+"""Says what cannot go with `cluster.skipRoutine`, because it needs the work that the setting leaves out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
+from cluster._experiments.scenario.model import Condition, Scenario, Step
+
+REMEDY = "leave out cluster.skipRoutine"
+CHECKS_OF_LEASES = ("no-dead-endpoints", "nodes-get-their-grace", "one-holder-per-lease", "proxies-follow")
+_SUBJECTS = ("event", "lease")
+
+
+def refusals(
+    scenario: Scenario, world: str, steps: Iterable[Step] = (), conditions: Iterable[Condition] = ()
+) -> list[str]:
+    if not scenario.shape.skip_routine:
+        return []
+    return [f"skipRoutine cannot go with {what}" for what in _obstacles(scenario, world, steps, conditions)]
+
+
+def _obstacles(scenario: Scenario, world: str, steps: Iterable[Step], conditions: Iterable[Condition]) -> Iterator[str]:
+    shape = scenario.shape
+    if world != "sim":
+        yield "real processes"
+    if scenario.nemesis is not None:
+        yield "a hunt, which has to test the routine too"
+    if shape.masters > 1 or shape.members:
+        yield "more than one master"
+    yield from (f"the check {each.check}" for each in scenario.checks if each.check in CHECKS_OF_LEASES)
+    yield from (f"the action {step.action}" for step in steps if ACTIONS[step.action].group in RAFT_GROUPS)
+    yield from (f"the condition {each.text!r}" for each in conditions if each.subject in _SUBJECTS)

@@ -1,0 +1,150 @@
+"""What an idle cluster does, and what it still does with `skipRoutine`."""
+
+import asyncio
+from collections import Counter
+
+import pytest
+import yaml
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.execution.runner import Runner, simulate
+from cluster._experiments.scenario import reader, writer
+from cluster._experiments.scenario.skip_routine import CHECKS_OF_LEASES
+from cluster._world.faults import Partition
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
+from tests.cluster.survive import applications as apps
+
+SKIPPING = {"masters": 1, "workers": 1, "profile": "kubernetes", "skipRoutine": True}
+
+
+def scenario(cluster=(), **fields):
+    document = {"capstan": 1, "cluster": SKIPPING | dict(cluster), "standIns": ["*"], "checks": ["steady-state"]}
+    document |= {"steadyState": ["nodes ready >= 1"], "settle": "0s"}
+    return reader.read(yaml.safe_dump(document | fields), "idle.yaml", None, CHECKS)
+
+
+def sent(records, since, until):
+    return Counter(record[5] for record in records if record[4] == "send" and since <= record[0] < until)
+
+
+@pytest.mark.slow
+def test_an_idle_cluster_writes_only_leases_however_its_quantities_are_spelled():
+    amounts = {"cpu": "0.5", "memory": "1024Mi"}
+    sized = apps.CAREFUL | {"resources": {"requests": amounts, "limits": amounts}}
+    agent = apps.deployment("agent", kind="DaemonSet", container=sized)
+    del agent["spec"]["replicas"]
+    objects = [
+        *(apps.deployment(container=sized), apps.service(), apps.budget(), agent, apps.job(app="job")),
+        apps.deployment("db", 1, kind="StatefulSet", container=apps.MOUNTING, pod=apps.WITH_CLAIM, serviceName="db"),
+        apps.deployment("unplaced", 1, pod={"nodeSelector": {"disk": "none"}}),
+        apps.claim(resources={"requests": {"storage": "2048Mi"}}),
+        apps.obj("v1", "ResourceQuota", "all", spec={"hard": {"pods": "1000", "requests.storage": "8192Mi"}}),
+    ]
+    capacity = {"worker-0": {"cpu": "100000", "memory": "8192Mi"}}
+    run = simulate(scenario({"skipRoutine": False, "objects": objects, "capacity": capacity}, duration="140s"), 0)
+    assert run.meta.complete
+    requests = {kind for kind in sent(run.records, 40, 140) if kind.count(".") == 1}
+    writes = {kind for kind in requests if not kind.endswith((".get", ".list", ".ping", ".range", ".status"))}
+    # The scheduler counts each attempt to place the pod that fits nowhere.
+    assert writes - {"event.patch"} == {"lease.renew", "store.update"}
+
+
+def cost_of_waiting(pods, *faults):
+    """Returns the messages and the timers of a second."""
+    probed = apps.MOUNTING | {"livenessProbe": apps.CAREFUL["readinessProbe"]}
+    web = apps.deployment(replicas=pods, container=probed, pod={"volumes": [{"name": "data", "emptyDir": {}}]})
+    played = scenario({"workers": 6, "objects": [web]}, timeline=[{"wait": "25s"}, *faults], duration="151s")
+    with SimWorld(0) as world:
+        running = world.loop.create_task(Runner(world, played, 0).run())
+        world.run(asyncio.sleep(30))
+        before = world.loop._tie
+        world.run(asyncio.sleep(120))
+        timers = world.loop._tie - before
+        assert not running.done()
+        world.run(asyncio.wait_for(running, None))
+        return sent(world.network.records, 30, 150).total() / 120, timers / 120
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", [{"wait": "1s"}, {"isolate": "worker-0"}, {"poweroff": "masters"}], ids=str)
+def test_waiting_takes_at_most_six_messages_a_second(fault):
+    assert 0 < cost_of_waiting(1, fault)[0] <= 6
+
+
+@pytest.mark.slow
+def test_sound_pods_set_no_timers():
+    assert cost_of_waiting(24)[1] == pytest.approx(cost_of_waiting(6)[1], abs=0.25)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("paused", ["store-0", "scheduler-0"])
+def test_a_leader_that_has_skipped_its_renewals_outlasts_only_a_short_pause(paused):
+    timeline = [{"at": "40s", "pause": paused, "for": "3s"}, {"at": "100s", "pause": paused, "for": "20s"}]
+    run = simulate(scenario(timeline=timeline, duration="150s"), 0)
+    roles = [(r[0] > 100, r[5]["role"]) for r in run.records if r[4] == "role" and r[2] == "scheduler-0" and r[0] > 30]
+    assert list(dict.fromkeys(roles)) == [(True, "standby"), (True, "leader")]
+
+
+async def cut_briefly(world, senders):
+    await world.fault(Partition(("a",), ("b",)), duration=0.01)
+    senders[0].send("lost")
+
+
+@pytest.mark.parametrize(
+    ("fault", "said"),
+    [
+        (cut_briefly, "was lost"),
+        (lambda world, _: world.pause("server"), "has been silent"),
+        (lambda world, _: world.poweroff("a"), "has been silent"),
+    ],
+)
+def test_a_stream_without_keep_alives_still_notices_a_fault(fault, said):
+    senders = []
+
+    async def opener(request, sender):
+        senders.append(sender)
+        await asyncio.sleep(1000)
+
+    async def server(host):
+        Rpc(host).serve_stream("watch", opener)
+        await asyncio.sleep(1000)
+
+    async def read(world):
+        world.add("server", "a", server)
+        async with Rpc(await world.join("reader", "b")).stream("server", "watch", {}) as items:
+            await asyncio.sleep(101)
+            assert world.network.delivered == 1
+            await fault(world, senders)
+            await asyncio.wait_for(anext(items), 8)
+
+    with SimWorld(0) as world, pytest.raises(StatusError, match=said):
+        world.skip_routine()
+        world.run(read(world))
+
+
+@pytest.mark.parametrize(
+    ("fields", "said"),
+    [
+        ({"nemesis": "all"}, "a hunt"),
+        ({"worlds": ["proc"]}, "real processes"),
+        ({"cluster": {"masters": 3}}, "more than one master"),
+        ({"checks": [CHECKS_OF_LEASES[0]]}, "the check"),
+        ({"timeline": [{"await": "lease kube-scheduler changed hands"}]}, "the condition"),
+    ],
+)
+def test_what_needs_the_routine_is_refused(fields, said):
+    with pytest.raises(UsageError, match=f"skipRoutine cannot go with {said}"):
+        scenario(**fields)
+
+
+def test_a_written_scenario_keeps_the_setting_and_stays_in_the_simulator():
+    again = reader.read(writer.dump(scenario()), "again.yaml", None, CHECKS)
+    with pytest.raises(UsageError, match="skipRoutine cannot go with real processes"):
+        check_supported(again, "proc")
+
+
+def test_all_checks_that_read_leases_are_listed():
+    assert {name for name, check in CHECKS.items() if "Lease" in (check.needs.kinds or ())} == set(CHECKS_OF_LEASES)
