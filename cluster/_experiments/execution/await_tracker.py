@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from functools import partial
 
-from cluster._experiments.execution.conditions import CACHED_KINDS, ConditionEvaluator
+from cluster._experiments.execution.conditions import CACHED_KINDS, ConditionEvaluator, names_targets
 from cluster._experiments.execution.observer import MANY_NODES, Observer
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.history.run import AT_ONCE
@@ -27,7 +28,10 @@ class AwaitTracker:
         self._since: dict[str, float] = {}
         self._holding: dict[str, Condition] = {}
         """The followed conditions that have held at every look, by their text."""
-        self._kinds: set[str] = set()
+        self._due: dict[str, None] = {}
+        """The texts of those that need another look."""
+        self._subscribed: dict[str, int] = {}
+        self._ends = 0
         self._changed = asyncio.Event()
         self._task: asyncio.Task[None] | None = None
 
@@ -38,17 +42,27 @@ class AwaitTracker:
             self._since[text] = self._log.now()
             if self._can_follow(condition):
                 self._holding[text] = condition
-                self._subscribe(condition)
+                self._due[text] = None
         await self.look()
         if self._holding and self._task is None:
             self._task = asyncio.get_running_loop().create_task(self._follow())
 
-    async def look(self) -> None:
-        for text, condition in list(self._holding.items()):
-            if any(map(self._evaluator.is_behind, self._parts(condition))):
-                continue  # the change with which the cache catches up brings another look
-            if not await self._evaluator.holds(condition):
-                self._holding.pop(text, None)
+    async def look(self, *conditions: Condition) -> None:
+        """Looks at these and at those whose objects have changed, or at all after a fault has ended containers."""
+        due, self._due = self._due | dict.fromkeys(each.text for each in conditions), {}
+        if self._ends != self._observer.ended.additions:
+            self._ends = self._observer.ended.additions
+            due = dict.fromkeys(self._holding)
+        for text in due:
+            if condition := self._holding.get(text):
+                await self._look_at(condition)
+
+    async def _look_at(self, condition: Condition) -> None:
+        self._subscribe(condition)
+        if any(map(self._evaluator.is_behind, self._parts(condition))):
+            return  # the change with which the cache catches up brings another look
+        if not await self._evaluator.holds(condition):
+            self._holding.pop(condition.text, None)
 
     def end_wait(self, condition: Condition) -> bool:
         """Returns whether the condition, if it holds now, has done so ever since before a fault."""
@@ -71,11 +85,15 @@ class AwaitTracker:
             await self.look()
 
     def _subscribe(self, condition: Condition) -> None:
-        for part in self._parts(condition):
-            kind = CACHED_KINDS.get(part.subject)
-            if kind and kind not in self._kinds:
-                self._kinds.add(kind)
-                self._observer.cache.on_change(kind, lambda old, new: self._changed.set())
+        subscriptions, text = self._observer.subscriptions, condition.text
+        parts = (part for part in self._parts(condition) if part.subject in CACHED_KINDS)
+        topics = [topic for part in parts for topic in self._evaluator.topics(part)]
+        subscriptions.remove(self._subscribed.get(text, 0))
+        self._subscribed[text] = subscriptions.add(topics, partial(self._on_change, text))
+
+    def _on_change(self, text: str) -> None:
+        self._due[text] = None
+        self._changed.set()
 
     def _parts(self, condition: Condition) -> Sequence[Condition]:
         return self._steady if condition.subject == "steady" else (condition,)
@@ -91,8 +109,7 @@ class AwaitTracker:
             return False  # it expires without any change
         if cache.count("Node") > MANY_NODES:
             return False  # a look at each change would cost too much
-        names_role = ":" in f"{condition.name}{condition.where}{condition.value}"
-        return not names_role and not (condition.subject == "nodes" and condition.name)
+        return not names_targets(condition)
 
     def _is_normal(self, condition: Condition) -> bool:
         """Returns whether it holds in an unharmed cluster, and so did before the fault."""

@@ -26,6 +26,7 @@ from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT
 from cluster._experiments.execution.patience import Patience
 from cluster._experiments.execution.readiness import unready
 from cluster._experiments.execution.subjects import unmatched
+from cluster._experiments.execution.subscriptions import ANY_CHANGE, Topic
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.history.run import COMPARE, AskedCondition, ObjectEvent, Role
 from cluster._experiments.scenario.model import Condition, PodQuery
@@ -37,6 +38,7 @@ from cluster._kubernetes.api.federation.names import BINDING, CLUSTER, CLUSTER_B
 from cluster._kubernetes.api.kinds import Kind, lookup
 from cluster._kubernetes.api.meta import condition as condition_of
 from cluster._kubernetes.api.meta import (
+    controller_of,
     deleting,
     generation_of,
     key_of,
@@ -46,7 +48,7 @@ from cluster._kubernetes.api.meta import (
     parse_time,
     revision_of,
 )
-from cluster._kubernetes.api.pod_selectors import parse_pods
+from cluster._kubernetes.api.pod_selectors import PodSelector, parse_pods
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.api.views import node_zone
 
@@ -102,6 +104,12 @@ class ConditionEvaluator:
         self._followed: dict[int, FollowedObject] = {}
         """By a condition's id, the object that it has looked into during its latest wait."""
         self._kinds: dict[str, Kind] = {}
+        self._read: dict[str, int] = {}
+        """By a condition's text, how much of the run's history it has read. The next two keep what it has found."""
+        self._past_pods: dict[str, dict[object, Object]] = {}
+        self._past_events: dict[str, list[ObjectEvent]] = {}
+        self._matched: set[tuple[str, str]] = set()
+        """The cluster and the text of each condition that names something which the run has seen."""
         self._patience = Patience(observer.context.log, observer.context.scenario.steady.conditions)
         self._members: dict[str, ConditionEvaluator] = {}
         self.dark = False
@@ -215,7 +223,21 @@ class ConditionEvaluator:
         else:
             notified = condition.subject in WATCHED_SUBJECTS and not self.is_behind(condition)
             left = min(_POWER_INTERVAL, left) if condition.cluster else left
-            await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
+            await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left), self.topics(condition))
+
+    def topics(self, c: Condition) -> Sequence[Topic]:
+        """Returns the changes that could alter what the condition has just been found to be."""
+        kind = CACHED_KINDS.get(c.subject)
+        if kind is None or c.subject in ("lease", "placement") or c.cluster or names_targets(c):
+            return ANY_CHANGE
+        if self._outdated(c) or self.is_behind(c) or self.observer.hub is not self.observer:
+            return ANY_CHANGE
+        if c.subject == "pods":
+            others = {"are Ready": (kind, *WORKLOADS.values()), "zones": ("Node",)}.get(c.predicate, ())
+            return [*self.observer.topics_of(_wanted_pods(c)), *((other,) for other in others)]
+        if c.subject in ("nodes", "endpoints", "event"):
+            return [(kind,)]
+        return [(kind, c.name.rpartition("/")[2])]
 
     async def wait_for_known(self, condition: Condition, within: float) -> bool | None:
         """Waits as `pause_until` does, but not again for a program that is dead."""
@@ -251,6 +273,25 @@ class ConditionEvaluator:
         return outcome
 
     def _unmatched(self, condition: Condition) -> str:
+        key = condition.cluster, condition.text
+        text = "" if key in self._matched or self._is_present(condition) else self._unmatched_in_history(condition)
+        if not text and condition.subject != "event":  # an Event's object is missed only once its kind has been seen
+            self._matched.add(key)
+        return text
+
+    def _is_present(self, c: Condition) -> bool:
+        if c.subject == "pods":
+            return not c.where and bool(self.observer.pods(_wanted_pods(c)))
+        is_named = c.subject in (*WORKLOADS, "job", "pod")
+        return is_named and self.observer.object(CACHED_KINDS[c.subject], c.name) is not None
+
+    def _unread(self, c: Condition, kind: str) -> Iterable[ObjectEvent]:
+        """Returns the changes of a kind since this was last called for the condition."""
+        events, read = self.observer.context.log.events, self._read.get(c.text, 0)
+        self._read[c.text] = len(events)
+        return (event for event in events[read:] if event.kind == kind) if read else events.with_keys((kind,))
+
+    def _unmatched_in_history(self, condition: Condition) -> str:
         kind = "Lease" if condition.subject == "role" else CACHED_KINDS.get(condition.subject)
         context = self.observer.context
         if kind and condition.cluster:  # what one member lacks may be in another, or in the hub
@@ -389,8 +430,7 @@ class ConditionEvaluator:
         return None if not nodes else count == expected
 
     async def pods(self, c: Condition) -> ConditionValue:
-        wanted = parse_pods(c.name, "default" if c.name else "")
-        pods = [pod for pod in self.observer.objects("Pod", wanted.namespace or None) if wanted.matches(pod)]
+        pods = self.observer.pods(_wanted_pods(c))
         node = ""
         if c.where:
             node = await self.resolver.resolve_one(c.where) if ":" in c.where else c.where
@@ -400,12 +440,19 @@ class ConditionEvaluator:
         if c.predicate in _OF_READINESS:
             await self._note_outdated(c, pods)
         if c.predicate == "are Ready":
-            events = self.observer.context.log.events.with_keys(("Pod",))
-            seen = [*(e.object for e in events if wanted.matches(e.object)), *pods]
+            seen = [*self._pods_so_far(c), *pods]
             seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
             self.unready[c.text] = unready(seen, self.observer.objects)
             return not self.unready[c.text] if seen else None
         return await self._count_printing(c, c.query, pods) if c.query else float(self._pod_count(c.predicate)(pods))
+
+    def _pods_so_far(self, c: Condition) -> Iterable[Object]:
+        """Returns the versions of the condition's pods that differ in what `are Ready` asks of their past."""
+        found, wanted = self._past_pods.setdefault(c.text, {}), _wanted_pods(c)
+        for pod in (event.object for event in self._unread(c, "Pod")):
+            if wanted.matches(pod) and not deleting(pod):
+                found[key_of(pod), node_of(pod), str(controller_of(pod)), _status(pod).get("phase")] = pod
+        return found.values()
 
     def _pod_count(self, predicate: str) -> Callable[[Sequence[Object]], int]:
         if predicate != "zones":
@@ -466,7 +513,7 @@ class ConditionEvaluator:
         fields = DAEMON_FIELDS if kind == "DaemonSet" else SET_FIELDS
         if self.observer.ended and c.predicate in _OF_READINESS:
             selector = from_label_selector(_spec(obj).get("selector"))
-            pods = (pod for pod in self.observer.objects("Pod", namespace_of(obj)) if selector.matches(labels_of(pod)))
+            pods = self.observer.pods(PodSelector(namespace_of(obj), selector))
             await self._note_outdated(c, pods, f"{c.subject} {key_of(obj)}", _status(obj).get(fields["ready"]) or 0)
         if c.predicate == "is rolled out":
             return is_rolled_out(obj)
@@ -539,14 +586,15 @@ class ConditionEvaluator:
         return True
 
     async def event(self, c: Condition) -> ConditionValue:
-        found = 0
-        for seen in self.observer.context.log.events.with_keys(("Event",)):
+        matching = self._past_events.setdefault(c.text, [])
+        for seen in self._unread(c, "Event"):
             obj = seen.object
-            if seen.type == "DELETED" or obj.get("reason") != c.name or not self._counts(seen):
+            if seen.type == "DELETED" or obj.get("reason") != c.name:
                 continue
             about = obj.get("involvedObject") or obj.get("regarding") or {}
             if not c.where or _is_about(about, c.where):
-                found += 1
+                matching.append(seen)
+        found = sum(map(self._counts, matching))
         return found > 0 if c.predicate == "was seen" else float(found)
 
     def _counts(self, event: ObjectEvent) -> bool:
@@ -702,6 +750,15 @@ def is_rolled_out(obj: Mapping[str, Any]) -> bool:
     if obj["kind"] == "ReplicaSet":
         return bool(status.get("readyReplicas", 0) >= want)
     return bool(updated >= want and status.get("replicas", 0) <= updated <= status.get("availableReplicas", 0))
+
+
+def names_targets(c: Condition) -> bool:
+    """Returns whether a condition on objects names roles or machines, which may change without any object."""
+    return ":" in f"{c.name}{c.where}{c.value}" or (c.subject == "nodes" and bool(c.name))
+
+
+def _wanted_pods(c: Condition) -> PodSelector:
+    return parse_pods(c.name, "default" if c.name else "")
 
 
 def _compares(condition: Condition) -> bool:

@@ -16,6 +16,7 @@ class EndedContainers:
     def __init__(self) -> None:
         self._by_pod: dict[str, set[_Attempt]] = {}
         self._boots: set[tuple[str, str]] = set()
+        self.additions = 0
 
     def __bool__(self) -> bool:
         return bool(self._by_pod)
@@ -26,6 +27,7 @@ class EndedContainers:
     def add(self, pod: Object, names: Collection[str] = ()) -> None:
         """Notes the end of the containers with these names, or of all that the pod's status shows as running."""
         self._by_pod.setdefault(uid_of(pod), set()).update(_running(pod, names))
+        self.additions += 1
 
     def add_nodes(self, pods: Iterable[Object], nodes: Collection[str]) -> None:
         for pod in pods:
@@ -34,6 +36,7 @@ class EndedContainers:
 
     def add_boots(self, nodes: Iterable[Object], names: Collection[str]) -> None:
         self._boots.update(_boot(node) for node in nodes if name_of(node) in names)
+        self.additions += 1
 
     def is_stale_node(self, node: Object) -> bool:
         """Returns whether the node is Ready by a status from before its machine lost power."""

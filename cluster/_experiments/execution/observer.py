@@ -6,9 +6,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.backoff import Backoff
@@ -19,10 +20,19 @@ from cluster._experiments.execution.context import OBSERVER, RunContext
 from cluster._experiments.execution.ended_containers import EndedContainers
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.store_history import changes
+from cluster._experiments.execution.subscriptions import (
+    ANY_CHANGE,
+    Subscriptions,
+    Topic,
+    pod_topics,
+    topics_of_change,
+    topics_of_pods,
+)
 from cluster._experiments.history.run import Gap
 from cluster._kubernetes.api.federation import names as federation
 from cluster._kubernetes.api.kinds import KINDS as _KINDS
 from cluster._kubernetes.api.meta import revision_of
+from cluster._kubernetes.api.pod_selectors import PodSelector
 from cluster._kubernetes.client.cache import Cache, Scope
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import Informer
@@ -83,7 +93,7 @@ class Observer:
         self._watchdog: asyncio.Task[None] | None = None
         self._last_event = 0.0
         self._newest_lease = 0
-        self._waiting: list[asyncio.Future[None]] = []
+        self.subscriptions = Subscriptions()
         self._members: dict[str, Observer] = {}
         self.hub = self
         if context.hub is context:
@@ -113,16 +123,16 @@ class Observer:
         store = await context.store() if whole_history and context.spec.engine in ("raft", "etcd") else None
         for kind in self._kinds():
             self._informers[kind] = RecordingInformer(client, kind, context.log, OBSERVER, self.cache, store)
-            self.cache.on_change(kind, lambda old, new: self._on_event())
+            self.cache.on_change(kind, partial(self._on_event, kind))
         self._watch()
         if not client.rpc.host.routine.may_be_skipped:  # there is no other apiserver to turn to then
             self._watchdog = asyncio.get_running_loop().create_task(self._keep_up())
         for name in context.member_names:
             await self.in_cluster(name).start(whole_history)
 
-    def _on_event(self) -> None:
+    def _on_event(self, kind: str, old: Mapping[str, Any] | None, new: Mapping[str, Any] | None) -> None:
         self._last_event = self.context.log.now()
-        self.notify()
+        self.notify(topics_of_change(kind, old, new))
 
     async def _keep_up(self) -> None:
         while True:
@@ -230,23 +240,26 @@ class Observer:
 
     # ── waiting ──────────────────────────────────────────────────────────────────────────────────────────────
 
-    def notify(self) -> None:
-        """Let every `wait_change` return."""
-        waiting, self._waiting = self._waiting, []
-        for future in waiting:
-            if not future.done():
-                future.set_result(None)
+    def notify(self, topics: Iterable[Topic] = ()) -> None:
+        """Ends the waits for any change, and those for one of these topics."""
+        self.subscriptions.publish(topics)
         if self.hub is not self:
             self.hub.notify()
 
-    async def wait_change(self, timeout: float) -> None:
-        """Wait until something changes, for at most `timeout` seconds."""
+    async def wait_change(self, timeout: float, topics: Sequence[Topic] = ANY_CHANGE) -> None:
+        """Waits for a change with one of these topics, for at most `timeout` seconds."""
         if self.cache.count("Node") > MANY_NODES:
             await asyncio.sleep(min(timeout, SLOW_POLL))
             return
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting.append(future)
-        await asyncio.wait((future,), timeout=max(0.0, timeout))
+        number = self.subscriptions.add(topics, partial(future.set_result, None))
+        try:
+            await asyncio.wait((future,), timeout=max(0.0, timeout))
+        finally:
+            self.subscriptions.remove(number)
+
+    def topics_of(self, wanted: PodSelector) -> list[Topic]:
+        return topics_of_pods(wanted, lambda topics: self.cache.count_by_index("Pod", pod_topics, *topics))
 
     # ── reading ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -269,6 +282,9 @@ class Observer:
 
     def objects(self, kind: str, namespace: str | None = None) -> Sequence[dict[str, Any]]:
         return self.cache.list(kind, namespace)
+
+    def pods(self, wanted: PodSelector) -> list[dict[str, Any]]:
+        return list(filter(wanted.matches, self.cache.by_index("Pod", pod_topics, *self.topics_of(wanted))))
 
     def object(self, kind: str, key: str, namespace: str = "default") -> dict[str, Any] | None:
         """`key`: NAME or NAMESPACE/NAME. `namespace`: for a plain NAME; "" for kinds without namespaces."""

@@ -26,6 +26,8 @@ class Patience:
 
     def allowed(self, condition: Condition, within: float) -> float:
         """Returns the seconds to wait for a condition whose entry allows `within`."""
+        if self._key(condition) not in self._in_vain:
+            return within
         self._forget_if_changed()
         spent = self._in_vain.get(self._key(condition), 0.0)
         if not spent or not dead_programs(self._log):
@@ -33,9 +35,9 @@ class Patience:
         return max(within - spent, min(within, _GLANCE))
 
     def note(self, condition: Condition, began: float, *, has_held: bool) -> None:
-        self._forget_if_changed()
         key = self._key(condition)
         if not has_held:
+            self._forget_if_changed()
             self._in_vain[key] = self._in_vain.get(key, 0.0) + self._log.now() - max(began, self._last_change)
         elif key != _STEADY or condition.subject == _STEADY:
             self._in_vain.pop(key, None)

@@ -353,7 +353,7 @@ class TargetResolver:
         """Returns the node of the pod with this name, or of each pod with these labels that is not being deleted."""
         await self.observer.load("Pod")
         if is_selector(text):
-            pods = [pod for pod in filter(parse_pods(text).matches, self.observer.objects("Pod")) if not deleting(pod)]
+            pods = [pod for pod in self.observer.pods(parse_pods(text)) if not deleting(pod)]
         else:
             pods = [self.observer.object("Pod", text) or {}]
         return [str(pod.get("spec", {}).get("nodeName") or "") for pod in pods]
@@ -365,7 +365,7 @@ class TargetResolver:
 
     async def nodes_of(self, pair: str) -> Sequence[str]:
         await self.observer.load("Pod")
-        pods = filter(parse_pods(pair).matches, self.observer.objects("Pod"))
+        pods = self.observer.pods(parse_pods(pair))
         return list(dict.fromkeys(str(pod.get("spec", {}).get("nodeName") or "") for pod in pods))
 
     async def pod(self, name: str) -> Sequence[str]:
@@ -374,7 +374,7 @@ class TargetResolver:
 
     async def pods(self, pair: str) -> Sequence[str]:
         await self.observer.load("Pod")
-        return [self._pod_name(pod) for pod in filter(parse_pods(pair).matches, self.observer.objects("Pod"))]
+        return [self._pod_name(pod) for pod in self.observer.pods(parse_pods(pair))]
 
     async def pods_on(self, text: str) -> Sequence[str]:
         await self.observer.load("Pod")

@@ -247,7 +247,7 @@ class Timeline:
         condition: Condition = step.args["condition"]
         never = _expects_never(step)
         text = f"await {condition.text} ({'never ' if never else ''}within {step.within:g} s)"
-        await self._awaits.look()
+        await self._awaits.look(condition)
         outcome = await self.conditions.expect(condition, step.within, text, step.place, never=never)
         if not never and self._awaits.end_wait(condition) and outcome == "ok":
             self._log.amend_timeline_event(never_false=True)
