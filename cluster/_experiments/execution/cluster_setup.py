@@ -101,6 +101,8 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing += _missing_for_pods(shape, spec)
     if shape.capacity:
         missing.append("workers of its `capacity`")
+    if shape.scheduler_ties == "together":
+        missing.append("a scheduler with its `schedulerTies`")
     if shape.scheduler is not None and profiles_of(shape.scheduler) != profiles_of(spec.scheduler_config):
         missing.append("the profiles of its `scheduler` (`up --scheduler-config`)")
     missing += _missing_members(scenario.shape, spec)

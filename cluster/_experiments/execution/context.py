@@ -235,6 +235,8 @@ class RunContext:
         their rules only if requests will use them."""
         if placed.component == "kubelet" and (stated := self.scenario.shape.capacity.get(placed.machine)):
             return replace(placed, spec=configured(placed.spec, capacity={**WORKER_CAPACITY, **stated}))
+        if placed.component == "scheduler" and self.scenario.shape.scheduler_ties == "together":
+            return replace(placed, spec=configured(placed.spec, ties_together=True))
         http = self.environment.name == "sim" and self.may_get_requests()
         if not http or placed.spec.target not in ("nodes._proxy.component:run", LAB_TARGETS["proxy"]):
             return placed

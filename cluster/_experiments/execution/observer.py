@@ -130,6 +130,19 @@ class Observer:
         for name in context.member_names:
             await self.in_cluster(name).start(whole_history)
 
+    async def watch_also(self, kind: str) -> None:
+        """Watches a further kind from now on, and waits as `load` does."""
+        client = await self.context.client()
+        if kind not in self._informers:
+            informer = self._informers[kind] = RecordingInformer(client, kind, self.context.log, OBSERVER, self.cache)
+            self.cache.on_change(kind, partial(self._on_event, kind))
+            self._tasks.append(asyncio.get_running_loop().create_task(informer.run(), name=f"observe {kind}"))
+        await self.load(kind)
+
+    @property
+    def is_watching(self) -> bool:
+        return bool(self._informers)
+
     def _on_event(self, kind: str, old: Mapping[str, Any] | None, new: Mapping[str, Any] | None) -> None:
         self._last_event = self.context.log.now()
         self.notify(topics_of_change(kind, old, new))

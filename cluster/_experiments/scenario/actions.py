@@ -129,6 +129,7 @@ LINK_FIELDS: dict[str, FieldSpec] = {
 }
 """Of every action on links."""
 CORRELATION = FieldSpec("share", "correlation of each draw with the previous one", 0.0)
+_WATCH_BUDGETS = FieldSpec("flag", "repeat a refused eviction when its budget changes, instead of polling", False)
 _CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", required=True, signed=True, most=MAX_SECONDS)
 PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
 DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
@@ -478,7 +479,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     "drain": ActionSpec(
         "Cordon nodes, then evict their pods, node by node. It gives up on a node after `within`, by default 30s.",
         "machine",
-        {"targets": _targets_field("workers")},
+        {"targets": _targets_field("workers"), "watch": _WATCH_BUDGETS},
         reversible=True,
         gives_up=True,
         is_slow=True,
@@ -489,7 +490,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "Evict pods all at once, as drains of several nodes do. Evictions that a disruption budget refuses are "
         "repeated until `within` is over, by default 60s.",
         "machine",
-        {"targets": _targets_field("pods")},
+        {"targets": _targets_field("pods"), "watch": _WATCH_BUDGETS},
         gives_up=True,
         is_slow=True,
         needs_workers=True,

@@ -190,6 +190,7 @@ class ClusterShape:
     """Maps the names of workers to the resources in which they differ from the usual ones, as quantities."""
     skip_routine: bool = False
     """Whether the simulator leaves out periodic work that no fault concerns."""
+    scheduler_ties: str = "random"
 
 
 @dataclass(frozen=True, slots=True)

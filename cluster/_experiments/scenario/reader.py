@@ -251,6 +251,8 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
             check(ClusterShape(**found))
         except UsageError as error:
             reading.problems.add(given[name], error.args[0], error.remedy)
+    if found.get("scheduler_ties") == "together" and "scheduler" in found.get("replace", ()):
+        reading.problems.add(given["schedulerTies"], "another scheduler breaks its own ties", "leave it out")
     if found.get("dns") is False and "dns" in found.get("addons", ()):
         reading.problems.add(given["dns"], "the add-on dns is asked for too", "leave out one of the two")
     return ClusterShape(**found, stated=frozenset(found.keys() & given.keys() & {"masters", "workers", "engine"}))

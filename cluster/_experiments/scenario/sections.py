@@ -76,6 +76,13 @@ CLUSTER: Mapping[str, FieldSpec] = {
         "word", "as `up --pod-network`; default: `loopback`, or that of a running cluster", choices=POD_NETWORKS
     ),
     "scheduler": FieldSpec("scheduler", "a KubeSchedulerConfiguration, or the path of one; as `up --scheduler-config`"),
+    "schedulerTies": FieldSpec(
+        "word",
+        "`together`: of equally rated nodes, take the nearest to the controller's other pods, or else the first; "
+        "cached images do not count",
+        ClusterShape().scheduler_ties,
+        choices=("random", "together"),
+    ),
     "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
     "members": FieldSpec("members", "clusters of a federation whose hub this one is: names, or fields by name"),
     "failover": FieldSpec("flag", "as `federation up --failover`: a NoExecute taint evicts from a member", False),
@@ -87,7 +94,12 @@ CLUSTER: Mapping[str, FieldSpec] = {
     ),
     "skipRoutine": FieldSpec("flag", "in the simulator, leave out periodic work that no fault concerns", False),
 }
-SHAPE_NAMES = {"trackVolumes": "track_volumes", "podNetwork": "pod_network", "skipRoutine": "skip_routine"}
+SHAPE_NAMES = {
+    "trackVolumes": "track_volumes",
+    "podNetwork": "pod_network",
+    "skipRoutine": "skip_routine",
+    "schedulerTies": "scheduler_ties",
+}
 """Keys of the section that `ClusterShape` names otherwise."""
 
 MEMBER: Mapping[str, FieldSpec] = {

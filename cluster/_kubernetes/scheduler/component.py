@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -64,8 +64,12 @@ class Config:
     """A KubeSchedulerConfiguration. Its profiles take the place of `name`, `score_strategy` and `profiles`."""
     warm_standby: bool = True
     """Whether it fills its caches before it leads. That makes a takeover quicker, and costs memory and CPU."""
+    ties_together: bool = False
 
     def all_profiles(self) -> dict[str, Profile]:
+        return {name: replace(each, ties_together=self.ties_together) for name, each in self._stated_profiles().items()}
+
+    def _stated_profiles(self) -> dict[str, Profile]:
         if self.configuration:
             return profiles_of(self.configuration)
         return {name: as_profile(each) for name, each in {**self.profiles, self.name: self.score_strategy}.items()}

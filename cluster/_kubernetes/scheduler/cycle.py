@@ -14,6 +14,7 @@ from cluster._kubernetes.scheduler.pod_filters import PodFilters
 from cluster._kubernetes.scheduler.preemption import NOT_HELPFUL, Preemption, fit_error, preempt
 from cluster._kubernetes.scheduler.reservations import VolumePlan
 from cluster._kubernetes.scheduler.snapshot import Snapshot
+from cluster._kubernetes.scheduler.spreading import nearest
 
 MIN_FEASIBLE_NODES = 100
 """From so many nodes on, a share of those that fit is enough (Kubernetes: percentageOfNodesToScore)."""
@@ -71,7 +72,12 @@ class SchedulingCycle:
         totals = scores.score_nodes(pod, fitting, snapshot, self._profile)
         best = max(totals)
         ties = [node for node, total in zip(fitting, totals, strict=True) if total == best]
-        return self._chosen(self._rng.choice(ties), len(fitting), check)
+        return self._chosen(self._break_tie(pod, ties), len(fitting), check)
+
+    def _break_tie(self, pod: PodInfo, ties: list[NodeInfo]) -> NodeInfo:
+        if not self._profile.ties_together:
+            return self._rng.choice(ties)
+        return nearest(pod, ties, self._snapshot)
 
     @staticmethod
     def _chosen(node: NodeInfo, feasible: int, check: PodFilters) -> ScheduleResult:

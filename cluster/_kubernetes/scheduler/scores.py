@@ -117,6 +117,8 @@ def ratings(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot, strateg
     for plugin, score, _ in WEIGHTS:
         if plugin not in profile.weights or (score is default_spread and not profile.default_spread):
             continue
+        if score is image_locality and profile.ties_together:
+            continue  # which nodes have an image is a matter of chance too, and of other workloads
         rated: list[int] | None
         if plugin == "NodeResourcesFit":
             rated = allocation.fit(pod, nodes, profile.strategy)

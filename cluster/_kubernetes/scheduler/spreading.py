@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterable, Mapping, Sequence, Sized
 from dataclasses import dataclass, field
 
-from cluster._kubernetes.api import views
+from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.selectors import Selector
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.scheduler.domain_counts import Query, WithEmptyDomains
@@ -53,11 +53,10 @@ class Constraint:
 
     def count(self, pod: PodInfo, node: NodeInfo) -> int:
         """Matching pods on the node, without those that are being deleted."""
-        return sum(
-            1
-            for other in node.pods.values()
-            if other.namespace == pod.namespace and not other.deleting and self.selector.matches(other.labels)
-        )
+        return sum(self.counts_pod(pod, other) for other in node.pods.values())
+
+    def counts_pod(self, pod: PodInfo, other: PodInfo) -> bool:
+        return other.namespace == pod.namespace and not other.deleting and self.selector.matches(other.labels)
 
 
 @dataclass(slots=True)
@@ -143,6 +142,24 @@ def default_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) 
         _add(rated, [zones.get(zone) for _, zone in distinct], {zone for _, zone in distinct}, DEFAULT_ZONE_SKEW)
     scores = dict(zip(distinct, _normalized(rated), strict=True))
     return [scores[pair] for pair in pairs]
+
+
+def nearest(pod: PodInfo, nodes: Iterable[NodeInfo], snapshot: Snapshot) -> NodeInfo:
+    """Returns the node that lets the pods of its controller end up closest together, or else the first one.
+
+    A rollout ends the newest old pod first. So a new pod in its zone leaves room there for the next one."""
+    newest: dict[str, float] = {}
+    for constraint in (*constraints_of(pod, "DoNotSchedule"), *constraints_of(pod, "ScheduleAnyway")):
+        for node, other in snapshot.candidates(constraint.selector):
+            if other.owner != pod.owner and constraint.counts_pod(pod, other):
+                created = meta.parse_time(other.obj["metadata"]["creationTimestamp"])
+                newest[node.zone] = max(created, newest.get(node.zone, 0.0))
+
+    def rank(node: NodeInfo) -> tuple[int, int, float, str, str]:
+        in_zone = snapshot.zone_pods.get((pod.owner, node.zone), 0)
+        return -node.owners.get(pod.owner, 0), -in_zone, -newest.get(node.zone, 0.0), node.zone, node.name
+
+    return min(nodes, key=rank)
 
 
 def _add(rated: list[float], counts: Sequence[int | None], domains: Sized, max_skew: int) -> None:

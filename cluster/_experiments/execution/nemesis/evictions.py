@@ -9,6 +9,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
+from cluster._experiments.execution.observer import Observer
 from cluster._experiments.history.run import Eviction
 from cluster._kubernetes.api.meta import deleting, key_of, name_of, namespace_of, uid_of
 from cluster._kubernetes.api.policy.disruption import matches_pod
@@ -16,6 +17,7 @@ from cluster._kubernetes.client.client import Client
 from cluster._world.faults import POD
 
 Object = Mapping[str, Any]
+_BUDGET = "PodDisruptionBudget"
 TIMEOUT = 60.0
 """Seconds after which `evict` gives up, unless its entry has `within`."""
 RETRY_INTERVAL = 0.5
@@ -47,11 +49,38 @@ class Evictor:
                 causes = error.details.get("causes")
                 self.refusal = causes[0].get("message", error.message) if causes else error.message
                 self._refusals[uid] = error
-                if error.reason == "TooManyRequests" and causes:  # flow control names no cause
+                if _is_by_budget(error):
                     self._waited.add(uid)
                 return
         self.accepted.add(uid)
         self._refusals.pop(uid, None)
+
+    async def ask_on_changes(self, observer: Observer, pods: Iterable[Object], end: float) -> None:
+        """Asks for all evictions at once, and for each again when its budget has room, until the loop's time `end`."""
+        await observer.watch_also(_BUDGET)
+        await asyncio.gather(*(self._ask_on_changes(observer, pod, end) for pod in pods))
+
+    async def _ask_on_changes(self, observer: Observer, pod: Object, end: float) -> None:
+        loop, uid = asyncio.get_running_loop(), uid_of(pod)
+        budgets = [each for each in observer.objects(_BUDGET, namespace_of(pod)) if matches_pod(each, dict(pod))]
+        topics = [("Pod", name_of(pod)), *((_BUDGET, name_of(each)) for each in budgets)]
+
+        def state() -> list[object]:
+            return [current(observer, pod), *(_room(observer.object(_BUDGET, key_of(each))) for each in budgets)]
+
+        while True:
+            asked_at = state()
+            await self.ask(pod)
+            if uid not in self._refusals or loop.time() >= end:
+                return
+            if budgets and _is_by_budget(self._refusals[uid]):
+                while state() == asked_at and loop.time() < end:
+                    await observer.wait_change(end - loop.time(), topics)
+            else:
+                await asyncio.sleep(min(RETRY_INTERVAL, end - loop.time()))
+            if current(observer, pod) is None:
+                del self._refusals[uid], self._pods[uid]
+                return
 
     def keep_only(self, existing: Iterable[Object]) -> None:
         """Forgets the refusals for pods that are not among these, because something else has removed them."""
@@ -66,7 +95,7 @@ class Evictor:
         budgets: list[Any] = []
         if self._refusals:
             with suppress(StatusError):  # an API that is away has refused for that reason
-                budgets = (await self._client.list("PodDisruptionBudget"))["items"]
+                budgets = (await self._client.list(_BUDGET))["items"]
         return [
             Eviction(
                 key_of(pod),
@@ -85,20 +114,51 @@ class Evictor:
         return covering if by_budget else ()
 
 
-async def evict(act: ActionContext) -> ActionResult:
-    """Evicts the pods that the targets mean now, and none of their successors."""
-    loop, evictor = asyncio.get_running_loop(), Evictor(await act.context.client())
-    chosen = await act.pods_to_remove()
-    end = loop.time() + act.time_limit(TIMEOUT)
-    known = {POD + key_of(pod): pod for pod in act.observer.objects("Pod")}
-    waiting: list[Object] = [known[name] for name in chosen if name in known and not deleting(known[name])]
+def _is_by_budget(error: StatusError) -> bool:
+    return error.reason == "TooManyRequests" and bool(error.details.get("causes"))  # flow control names no cause
+
+
+def _room(budget: Object | None) -> object:
+    """Returns a value that changes whenever the budget might decide otherwise."""
+    status = (budget or {}).get("status") or {}
+    if status.get("disruptionsAllowed"):
+        return budget
+    return status.get("observedGeneration"), status.get("currentHealthy", 0) >= status.get("desiredHealthy", 0)
+
+
+def current(observer: Observer, pod: Object) -> Object | None:
+    """Returns a pod as it is now, or None if it is gone. A StatefulSet's next pod has the same name."""
+    found = observer.object("Pod", key_of(pod))
+    return found if found and uid_of(found) == uid_of(pod) else None
+
+
+def watches_budgets(act: ActionContext) -> bool:
+    """A single strike outside of a run has no watches, and polls."""
+    return bool(act.arg("watch")) and act.observer.is_watching
+
+
+async def _poll(evictor: Evictor, observer: Observer, waiting: list[Object], end: float) -> None:
+    loop = asyncio.get_running_loop()
     while waiting:
         await asyncio.gather(*map(evictor.ask, waiting))
         if not evictor.refused() or loop.time() >= end:
             break
         await asyncio.sleep(min(RETRY_INTERVAL, end - loop.time()))
-        evictor.keep_only(act.observer.objects("Pod"))  # a StatefulSet's next pod has the same name
+        evictor.keep_only(observer.objects("Pod"))  # a StatefulSet's next pod has the same name
         waiting = evictor.refused()
+
+
+async def evict(act: ActionContext) -> ActionResult:
+    """Evicts the pods that the targets mean now, and none of their successors."""
+    loop, evictor = asyncio.get_running_loop(), Evictor(await act.context.client())
+    chosen = await act.pods_to_remove()
+    end = loop.time() + act.time_limit(TIMEOUT)
+    known = (act.observer.object("Pod", name.removeprefix(POD)) for name in chosen)
+    waiting: list[Object] = [pod for pod in known if pod and not deleting(pod)]
+    if watches_budgets(act):
+        await evictor.ask_on_changes(act.observer, waiting, end)
+    else:
+        await _poll(evictor, act.observer, waiting, end)
     evictions = tuple(await evictor.outcomes())
     by_name = {POD + each.pod: each for each in evictions}
     hits = [(name, *_evidence(by_name.get(name), evictor.refusal)) for name in chosen]

@@ -10,9 +10,9 @@ from cluster._base.errors import StatusError
 from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change, join_names
-from cluster._experiments.execution.nemesis.evictions import Evictor
+from cluster._experiments.execution.nemesis.evictions import Evictor, current, watches_budgets
 from cluster._experiments.history.run import Eviction
-from cluster._kubernetes.api.meta import controller_of, uid_of
+from cluster._kubernetes.api.meta import Object, controller_of, name_of, uid_of
 
 EVICTION_TIMEOUT = 30.0
 """Seconds after which a drain gives up on pods that are still there, unless its entry has `within`."""
@@ -122,6 +122,17 @@ async def _empty(act: ActionContext, evictor: Evictor, machine: str) -> set[str]
         evictor.keep_only(pods)
         if not pods or loop.time() >= end:
             return set(map(uid_of, pods))
-        for pod in pods:
-            await evictor.ask(pod)
+        if watches_budgets(act):
+            await evictor.ask_on_changes(act.observer, pods, end)
+            await _until_gone(act, pods, end)
+        else:
+            for pod in pods:
+                await evictor.ask(pod)
         await act.observer.wait_change(POLL_INTERVAL)
+
+
+async def _until_gone(act: ActionContext, pods: Sequence[Object], end: float) -> None:
+    loop = asyncio.get_running_loop()
+    for pod in pods:
+        while current(act.observer, pod) and loop.time() < end:
+            await act.observer.wait_change(end - loop.time(), [("Pod", name_of(pod))])

@@ -48,6 +48,8 @@ class Profile:
     preemption: bool = True
     percentage: int | None = None
     """The value of percentageOfNodesToScore, or None if the configuration leaves it open."""
+    ties_together: bool = False
+    """Of equally rated nodes, Kubernetes takes any. With this, it is the one nearest to the controller's other pods."""
 
     def filters_by(self, plugin: str) -> bool:
         return plugin not in self.disabled_filters

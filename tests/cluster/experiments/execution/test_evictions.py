@@ -5,6 +5,7 @@ import pytest
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution import run_directory
+from cluster._experiments.execution.nemesis.evictions import Evictor
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history.run import Eviction
 from cluster._experiments.scenario.reader import read
@@ -49,10 +50,12 @@ def scenario_of(timeline):
     return read(SCENARIO % locals(), "s.yaml", None, CHECKS)
 
 
-@pytest.fixture(scope="module")
-def played():
+@pytest.fixture(scope="module", params=["watch: false", "watch: true"])
+def played(request):
+    how = request.param
     scenario = scenario_of(
-        "{evict: 'pods:app=web', blocking: true}, {evict: 'pod:a', within: 1s}, {drain: worker-2, within: 2s}, "
+        f"{{evict: 'pods:app=web', blocking: true, {how}}}, {{evict: 'pod:a', within: 1s, {how}}}, "
+        f"{{drain: worker-2, within: 2s, {how}}}, "
         "{cordon: 'node-of:app=db', for: 1ms, after: 3s}, {cordon: 'node-of:default/app=db+name!=a', for: 1ms}, "
         "{cordon: 'zone-of:app=db', for: 1ms}, {cordon: 'zone-of:name=c;name=d;name=b', for: 1ms}"
     )
@@ -81,6 +84,14 @@ def test_a_pod_that_a_budget_keeps_is_recorded_with_that_budget(played, tmp_path
     ]
     run_directory.write(run, verdict, tmp_path)
     assert [each.evictions for each in run_directory.load(tmp_path)[0].strikes] == [s.evictions for s in run.strikes]
+
+
+def test_a_watched_eviction_is_not_repeated_while_its_budget_stays_full(monkeypatch):
+    asked, ask = [], Evictor.ask
+    monkeypatch.setattr(Evictor, "ask", lambda self, pod: asked.append(pod["metadata"]["name"]) or ask(self, pod))
+    entries = "wait: 1s, {evict: 'pod:a', within: 3s, watch: true}, {drain: worker-2, within: 3s, watch: true}"
+    simulate(scenario_of(entries), 1)
+    assert (asked.count("a"), asked.count("b")) == (2, 2), "at the beginning and at the time limit"
 
 
 def test_labels_mean_the_one_node_or_zone_with_most_of_the_pods(played):
