@@ -12,6 +12,8 @@ WORKERS = {f"worker-{number}": ZONES[number % len(ZONES)] for number in range(4)
 DISK_CLASS = "disk"
 CRASH_AFTER = 1.5
 """Seconds after which a start ends that is meant to crash."""
+WITHOUT_NODES = 10.0
+"""Seconds for which an upgrade has cordoned the nodes in the kept runs: the longest preStop hook and 5 s more."""
 _STRATEGIES = (
     {},
     {},

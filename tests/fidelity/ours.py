@@ -30,7 +30,7 @@ from cluster._survive.trials.observation import observe
 from nodes._kubelet import component
 from nodes._runtime.stages import ContainerRun, ImageBehaviour
 from tests.cluster.survive.applications import application
-from tests.fidelity.applications import CRASH_AFTER, WORKERS, ZONES
+from tests.fidelity.applications import CRASH_AFTER, WITHOUT_NODES, WORKERS, ZONES
 from tests.fidelity.cells import Measured
 from tests.fidelity.images import build_images
 from tests.fidelity.orders import stories
@@ -38,6 +38,10 @@ from tests.fidelity.orders import stories
 _SIMULATED_TOGETHER, _RUN_TOGETHER = 8, 14
 """The applications of one cluster. All are struck at once, and two cores start no more real pods without delay."""
 _CLUSTERS_PER_CORE = 2
+_as_long_as_measured = mock.patch(
+    "cluster._survive.trials.faults.time_without_nodes", mock.Mock(return_value=WITHOUT_NODES)
+)
+"""`survive` lets each workload wait for its own hook in an upgrade, while the real runs let all wait equally long."""
 
 
 def in_the_simulator(applications, faults):
@@ -50,6 +54,7 @@ def _batches(applications, size):
     return [applications[at : at + size] for at in range(0, len(applications), size)]
 
 
+@_as_long_as_measured
 def simulated(applications, faults, seed=0):
     """A scenario cannot state that a program crashes or ignores SIGTERM, so the kubelets are given that directly."""
     objects, stages = [], {}
@@ -74,6 +79,7 @@ def _behaviour(program):
     return ImageBehaviour(runs=(ContainerRun(CRASH_AFTER, exit_code=1, times=program.crashes), lasting))
 
 
+@_as_long_as_measured
 def on_containers(applications, faults, seed=0):
     options = Options("proc", seed=seed, pod_network=choose_pod_network("", "proc")[0], **_CLUSTER)
     processes = ProcessPoolExecutor(_CLUSTERS_PER_CORE * os.cpu_count(), multiprocessing.get_context("spawn"))

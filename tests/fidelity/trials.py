@@ -10,11 +10,10 @@ from contextlib import asynccontextmanager, suppress
 from itertools import count
 
 from cluster._kubernetes.api import meta, views
-from cluster._survive.application.model import notices_hangs, pre_stop_sleep
-from cluster._survive.trials.faults import NEW_NODES
+from cluster._survive.application.model import notices_hangs
 from tests.fidelity import kubernetes
 from tests.fidelity.api import now, until
-from tests.fidelity.applications import WORKERS
+from tests.fidelity.applications import WITHOUT_NODES, WORKERS
 from tests.fidelity.cells import Measured
 from tests.fidelity.clients import Client
 from tests.fidelity.machines import busy_since, cpu_times
@@ -215,11 +214,8 @@ class Trials:
                 for app in evicted[at : at + _UPGRADED_AT_ONCE]:
                     evict_all = lambda app: self._evict_all(app, self._pods(app))  # noqa: E731
                     group.create_task(self._try("upgrade", app, evict_all, in_turn=False))
-                await self._uncordon_for(evicted)
-
-    async def _uncordon_for(self, evicted):
-        await asyncio.sleep(max(pre_stop_sleep(app.server) for app in evicted) + NEW_NODES)
-        await self._cordon(())
+                await asyncio.sleep(WITHOUT_NODES)
+                await self._cordon(())
 
     # ── faults on machines ───────────────────────────────────────────────────────────────────────────────────
 

@@ -13,7 +13,7 @@ from cluster._survive.causes.diagnosis import Diagnosis
 from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.trials import judging, neighbours
 from cluster._survive.trials.cells import Cell
-from cluster._survive.trials.faults import FAULTS, is_rolled_out_first
+from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm, Yardstick, measure
 from cluster._survive.trials.observation import Observation
 from cluster._survive.trials.scenarios import Trial, kept_name
@@ -91,11 +91,10 @@ def _notes(setup: Setup, trial: Trial, seen: Observation) -> Iterator[str]:
         yield f"When {trial.moment}, that also struck {', '.join(sorted(others))}."
     if trial.address and seen.missed and not seen.problem:
         yield f"No pod called {trial.address.name} during the fault {trial.fault}, so nothing is known of that."
-    if seen.problem or not FAULTS[trial.fault].is_slow:
+    if seen.problem or "warmUp" not in trial.document:
         return
     for workload in map(application.workloads.__getitem__, trial.workloads):
-        if is_rolled_out_first(setup, workload):
-            replaced = sum(pod.owner == workload.ref and pod.deleted < seen.since for pod in seen.pods)
+        if replaced := sum(pod.owner == workload.ref and pod.deleted < seen.since for pod in seen.pods):
             rollouts, title = counted(replaced // workload.replicas, "rollout"), application.title_of(workload.ref)
             yield f"Before the fault {trial.fault}, {title} had {rollouts}, to see if its pods end up together."
 

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Literal
 
 from cluster._base.config import PROFILES
 from cluster._base.units import format_duration
 from cluster._kubernetes.api import views
+from cluster._survive.application.drift import may_gather
 from cluster._survive.application.model import Ref, Workload, patience
 from cluster._survive.application.options import STARTUP
-from cluster._survive.application.placement import drifts_in_rollouts, exclusive_keys
 from cluster._survive.application.pod_timing import start_delay, stop_delay
 from cluster._survive.application.setup import LAG, Setup
 
@@ -26,10 +27,12 @@ NEW_NODES = 5.0
 """Seconds for which the pods that an upgrade has evicted, and that have ended, wait for a node."""
 _BRIEF = 5.0
 _MARGIN = 8.0
-_MOST_ROLLOUTS, _MOST_REAL_ROLLOUTS = 12, 4
+_MOST_ROLLOUTS = 2
+"""The first one gives the pods different ages, so that chance does not decide which one the second ends first."""
 _LONGEST_REAL_DELAY = 60
 _LONGEST = 900.0
 """No wait is longer, whatever the manifests say."""
+_EVICTING = {"watch": True, "blocking": True, "mayMiss": True}
 _LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
 
 
@@ -61,9 +64,9 @@ class Course:
     def wait(self, seconds: float) -> Entry:
         return {"wait": self.seconds(seconds)}
 
-    def together(self, entries: Iterable[Entry], how: str = "parallel") -> Entry:
+    def together(self, entries: Iterable[Entry]) -> Entry:
         found = list(entries)
-        return found[0] if len(found) == 1 else {how: found}
+        return found[0] if len(found) == 1 else {"parallel": found}
 
     def each(self, action: str) -> Entry:
         """Returns the action on one pod of each workload."""
@@ -79,12 +82,11 @@ class Course:
     def callers(self) -> Sequence[Workload]:
         return self.workloads if self.address else self.setup.callers(workload.ref for workload in self.workloads)
 
-    def all_hold(self, conditions: Iterable[str], within: float) -> Entry:
-        """Returns waits for objects, one after the other. Side by side, every change would wake them all."""
-        return self.together(self._awaits(conditions, within), "sequence")
+    def until(self, condition: str, within: float) -> Entry:
+        return {"await": condition, "within": self.seconds(within)}
 
     def _awaits(self, conditions: Iterable[str], within: float) -> list[Entry]:
-        return [{"await": text, "within": self.seconds(within)} for text in conditions]
+        return [self.until(text, within) for text in conditions]
 
     def answering(self, more: float = 0.0) -> Entry:
         """Returns the wait until every Service answers steadily, which allows for a start of its pods, and `more`."""
@@ -99,19 +101,22 @@ class Course:
         condition = f"operations of {self.setup.application.services[service].name} answering >= {streak}"
         return {"await": condition, "within": self.seconds(seconds + streak / self.rate)}
 
-    def replaced(self, rounds: int = 1) -> list[Entry]:
+    def replaced(self, *, in_turn: bool = False) -> list[Entry]:
         """Returns the waits until the workloads have their new pods, and the proxies know them."""
-        limit = 20.0 + rounds * (self.start_time(self.workloads) + self.grace())
-        kept = [workload for workload in self.workloads if workload.ref.kind != "Pod"]
-        gone = [f"pods {workload.pods} terminating = 0" for workload in self.workloads]
-        return [self.wait(1.0), self.all_hold([*map(is_ready, kept), *gone], limit), self.wait(LAG + 0.5)]
+        waits = (self.until_replaced(each, self.pods_of(each) if in_turn else 1) for each in self.workloads)
+        return [self.wait(1.0), self.together(waits), self.wait(LAG + 0.5)]
+
+    def until_replaced(self, workload: Workload, rounds: int) -> Entry:
+        limit = 20.0 + rounds * (self.start_time([workload]) + workload.pod["terminationGracePeriodSeconds"])
+        gone = self.until(f"pods {workload.pods} terminating = 0", limit)
+        return gone if workload.ref.kind == "Pod" else {"sequence": [self.until(is_ready(workload), limit), gone]}
 
     def lag(self) -> Entry:
         return {"delay": self.seconds(LAG), "to": "kind:proxy", "name": "slow-proxies", "mayMiss": True}
 
     def start_time(self, workloads: Iterable[Workload]) -> float:
         """Returns how long a start may take, by their probes and by what the run without faults has seen."""
-        return max([STARTUP + 1.5 * self.setup.start_time, *map(self._start_time_of, workloads)])
+        return max(map(self._start_time_of, workloads))
 
     def _start_time_of(self, workload: Workload) -> float:
         ready = max(map(first_answer, workload.probes("readinessProbe")), default=0)
@@ -119,13 +124,13 @@ class Course:
         program = self.setup.options.start_of(workload) + start_delay(workload)
         # Its old node and its new one each have to report the disk, and Kubernetes' kubelet backs off in between.
         disk = 2 * self.timing.volumes_in_use_update if workload.has_claims else 0.0
-        return float(disk + program + ready + min(started, 30) + workload.spec.get("minReadySeconds", 0))
+        stated = disk + program + ready + min(started, 30) + workload.spec.get("minReadySeconds", 0)
+        # A real program may wait for any other.
+        seen = self.setup.start_time if self.setup.is_real else self.setup.start_times.get(workload.ref, 0.0)
+        return float(max(stated, STARTUP + 1.5 * seen))
 
     def pods_of(self, workload: Workload) -> int:
         return self.setup.stage.workers if workload.ref.kind == "DaemonSet" else workload.replicas
-
-    def grace(self) -> float:
-        return float(max(workload.pod["terminationGracePeriodSeconds"] for workload in self.workloads))
 
     def toleration(self) -> float:
         """Returns how long the pods stay on a lost node. One that stays for ever does not lengthen the trial."""
@@ -159,12 +164,8 @@ def _strategy(workload: Workload) -> str:
 
 
 def _kill(course: Course) -> list[Entry]:
-    recovery = [course.wait(LAG + 0.5), course.answering(), course.all_hold(_ready(course), 60.0)]
-    return [course.lag(), course.each("restart"), *recovery, "heal"]
-
-
-def _ready(course: Course) -> list[str]:
-    return [is_ready(workload) for workload in course.workloads]
+    ready = course.together(course.until(is_ready(workload), 60.0) for workload in course.workloads)
+    return [course.lag(), course.each("restart"), course.wait(LAG + 0.5), course.answering(), ready, "heal"]
 
 
 def _hang(course: Course) -> list[Entry]:
@@ -204,8 +205,7 @@ def _restart(workload: Workload, stamp: str) -> Entry:
 
 def _rollout(course: Course) -> list[Entry]:
     patches = [_restart(workload, course.setup.options.stamp) for workload in course.workloads]
-    rounds = max(map(course.pods_of, course.workloads))
-    return [course.lag(), course.together(patches), *course.replaced(rounds), "heal"]
+    return [course.lag(), course.together(patches), *course.replaced(in_turn=True), "heal"]
 
 
 def _rolls_out(_: Setup, workload: Workload) -> bool:
@@ -215,26 +215,30 @@ def _rolls_out(_: Setup, workload: Workload) -> bool:
 
 
 def _drain(course: Course) -> list[Entry]:
-    everything = list(course.setup.application.workloads.values())
-    limit = 10.0 + course.start_time(everything) + _pre_stop(everything)
-    drain = {"drain": f"node-of:{course.workloads[0].pods}", "within": course.seconds(limit)}
-    after = [course.wait(LAG + 1.0), course.answering(), "heal"]
-    return [course.lag(), drain | {"blocking": True, "mayMiss": True}, *after]
+    everything = course.setup.application.workloads.values()
+    start = course.start_time(everything)
+    limit = 10.0 + start + max(map(stop_delay, everything))
+    drain = {"drain": f"node-of:{course.workloads[0].pods}", "within": course.seconds(limit), **_EVICTING}
+    started = [course.until(is_ready(each), start) for each in course.workloads if _is_ready_blindly(each)]
+    return [course.lag(), drain, *started, course.wait(LAG + 1.0), course.answering(), "heal"]
 
 
 def _upgrade(course: Course) -> list[Entry]:
-    pause = _pre_stop(course.workloads) + NEW_NODES
-    evict = {
-        "evict": course.pods(course.workloads),
-        "within": course.seconds(pause + course.start_time(course.workloads)),
-    }
-    cordon = {"cordon": "workers", "for": course.seconds(pause), "mayMiss": True}  # it is not meant to touch a pod
-    evicting = {"parallel": [evict | {"blocking": True, "mayMiss": True}, course.wait(pause)]}
-    return [course.lag(), cordon, evicting, *course.replaced(), "heal"]
+    """Pods with a shorter hook are evicted later, so that all end together, and wait equally long for a node."""
+    pauses = [time_without_nodes(course.setup, workload) for workload in course.workloads]
+    longest = max(pauses)
+    entries = [course.wait(longest)]
+    for workload, pause in zip(course.workloads, pauses, strict=True):
+        within, after = course.seconds(pause + course.start_time([workload])), course.seconds(longest - pause)
+        entries.append({"evict": course.pods([workload]), "after": after, "within": within, **_EVICTING})
+    cordon = {"cordon": "workers", "for": course.seconds(longest), "mayMiss": True}  # it is not meant to touch a pod
+    return [course.lag(), cordon, {"parallel": entries}, *course.replaced(), "heal"]
 
 
-def _pre_stop(workloads: Iterable[Workload]) -> float:
-    return max(map(stop_delay, workloads))
+def time_without_nodes(setup: Setup, workload: Workload) -> float:
+    """Returns the seconds from its eviction until an upgrade has new nodes. The pods of one Service go together."""
+    beside = (ref for service in setup.asked_services(workload.ref) for ref in service.workloads)
+    return NEW_NODES + max(stop_delay(setup.application.workloads[ref]) for ref in (workload.ref, *beside))
 
 
 def _is_ready_blindly(workload: Workload) -> bool:
@@ -242,39 +246,26 @@ def _is_ready_blindly(workload: Workload) -> bool:
     return has_successors and not workload.probes("readinessProbe") and not workload.probes("startupProbe")
 
 
-def is_rolled_out_first(setup: Setup, workload: Workload) -> bool:
-    """Returns whether a rollout may bring its pods together, and cannot stall."""
-    may_stall = workload.has_claims or exclusive_keys(workload) or setup.room_of(workload.ref)
-    return drifts_in_rollouts(workload) and not may_stall and not setup.is_running
+def warm_up(course: Course, aim: Aim) -> Iterator[Entry]:
+    """Yields the rollouts that bring pods into one zone, and then onto one node. All trials can share them."""
+    for places in dict.fromkeys(("zones", aim)):
+        if drifting := [each for each in course.setup.workloads if may_gather(course.setup, each, places)]:
+            yield course.together({"sequence": list(_rollouts(course, each, places))} for each in drifting)
 
 
-def _roll_until_together(course: Course, places: str) -> list[Entry]:
-    """Returns rollouts that go on until the pods have only one of these places, as they may have in production."""
-    drifting = (workload for workload in course.workloads if is_rolled_out_first(course.setup, workload))
-    series: list[Entry] = [{"sequence": _rollouts_while_apart(course, workload, places)} for workload in drifting]
-    return [course.together(series), course.answering()] if series else []
+def _rollouts(course: Course, workload: Workload, places: str) -> Iterator[Entry]:
+    for number in range(_MOST_ROLLOUTS):
+        rollout = [_restart(workload, f"{places}-{number}"), course.until_replaced(workload, workload.replicas)]
+        yield {"sequence": rollout, "when": f"pods {workload.pods} {places} > 1", "within": "100ms", "mayMiss": True}
 
 
-def _rollouts_while_apart(course: Course, workload: Workload, places: str) -> list[Entry]:
-    limit = 20.0 + workload.replicas * (course.start_time([workload]) + course.grace())
-    done = course.all_hold([is_ready(workload), f"pods {workload.pods} terminating = 0"], limit)
-    if_apart = {"when": f"pods {workload.pods} {places} > 1", "within": "100ms", "mayMiss": True}
-    most = _MOST_REAL_ROLLOUTS if course.setup.is_real else _MOST_ROLLOUTS
-    return [{"sequence": [_restart(workload, f"before-{number}"), done], **if_apart} for number in range(most)]
-
-
-def _lose(action: str, role: str, places: str) -> Callable[[Course], list[Entry]]:
-    def entries(course: Course) -> list[Entry]:
-        timing = course.timing
-        noticed = course.all_hold(["nodes notready >= 1"], 2 * timing.node_monitor_grace + 10.0)
-        replaced = course.toleration() + 2 * timing.eviction_interval
-        lost = {action: f"{role}:{course.workloads[0].pods}"}
-        first = [*_roll_until_together(course, places), lost, noticed]
-        if any(map(_is_ready_blindly, course.setup.workloads)):  # its new pods can fail requests long after it answers
-            return [*first, course.wait(replaced + course.timeout), course.answering(), "heal"]
-        return [*first, course.wait(course.timeout), course.answering(replaced), "heal"]
-
-    return entries
+def _lose(action: str, role: str, course: Course) -> list[Entry]:
+    noticed = course.until("nodes notready >= 1", 2 * course.timing.node_monitor_grace + 10.0)
+    replaced = course.toleration() + 2 * course.timing.eviction_interval
+    first = [{action: f"{role}:{course.workloads[0].pods}"}, noticed]
+    if any(map(_is_ready_blindly, course.setup.workloads)):  # its new pods can fail requests long after it answers
+        return [*first, course.wait(replaced + course.timeout), course.answering(), "heal"]
+    return [*first, course.wait(course.timeout), course.answering(replaced), "heal"]
 
 
 def _slow(course: Course) -> list[Entry]:
@@ -302,7 +293,7 @@ def _dns(course: Course) -> list[Entry]:
 
 def _control_plane(course: Course) -> list[Entry]:
     away = 2 * _BRIEF if course.setup.is_real else 60.0
-    return [{"poweroff": "masters"}, course.wait(away), "heal", course.all_hold(["store is writable"], 60.0)]
+    return [{"poweroff": "masters"}, course.wait(away), "heal", course.until("store is writable", 60.0)]
 
 
 def _shows_hangs(setup: Setup, workload: Workload) -> bool:
@@ -406,14 +397,14 @@ FAULTS: Mapping[str, Fault] = {
         "a node loses power",
         "a node of {} loses power",
         "nodes",
-        _lose("poweroff", "node-of", "nodes"),
+        partial(_lose, "poweroff", "node-of"),
         is_slow=True,
     ),
     "zone": Fault(
         "a zone is cut off",
         "a zone of {} is cut off",
         "zones",
-        _lose("isolate", "zone-of", "zones"),
+        partial(_lose, "isolate", "zone-of"),
         is_slow=True,
     ),
     "slow": Fault(

@@ -17,7 +17,7 @@ from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import asked_name
 from cluster._survive.phrases import listed
-from cluster._survive.trials.faults import FAULTS, Course, Entry, first_answer, is_ready
+from cluster._survive.trials.faults import FAULTS, Course, Entry, first_answer, is_ready, warm_up
 from cluster._survive.trials.observation import JUDGE, RATE, Observation
 
 FIRST = "first"
@@ -98,6 +98,8 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
         clients += _keeping_clients(course)
     title = f"The application answers when {moment}"
     document = _document(setup, name, title, clients, timeline, fast=fast)
+    if kind.is_slow and (rollouts := list(warm_up(course, kind.aim))):
+        document["warmUp"] = rollouts
     return Trial(name, fault, moment, tuple(refs), document, setup.is_running, setup.stage.file)
 
 
@@ -194,7 +196,7 @@ def _cluster(setup: Setup, *, fast: bool) -> dict[str, Any]:
     stage = setup.stage
     if stage.topology is None:
         return {"zones": list(stage.zones)} if stage.zones else {}
-    cluster: dict[str, Any] = {"masters": 1, "workers": stage.workers}
+    cluster: dict[str, Any] = {"masters": 1, "workers": stage.workers, "schedulerTies": "together"}
     if stage.zones:
         cluster["zones"] = [node.zone for node in stage.topology.nodes]
     cluster |= {"profile": "fast" if fast else "kubernetes", "objects": [stage.file], "capacity": stage.capacity}

@@ -29,6 +29,7 @@ def evaluations(monkeypatch, other_pods):
         "timeline": [{"cordon": "workers", "for": "100ms"}, {"wait": "200ms"}, {"parallel": [*waits, *scales]}],
         "duration": "4s",
         "settle": "0s",
+        "checks": ["steady-state"],
     }
     with monkeypatch.context() as patch:
         patch.setattr(conditions.ConditionEvaluator, "value", lambda self, c: counts.update([c.text]) or value(self, c))

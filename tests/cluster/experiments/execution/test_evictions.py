@@ -68,7 +68,8 @@ def test_evictions_are_repeated_until_the_budget_has_let_each_pod_go(played):
     fault = run.strikes[0]
     assert [(link.src, link.dst) for link in fault.links] == [(pod, "evicted") for pod in fault.targets]
     assert [each.evicted for each in fault.evictions] == [True] * 3
-    assert fault.until - fault.since >= 1.0
+    assert sum(each.had_to_wait for each in fault.evictions) >= 2
+    assert (fault.until - fault.since >= 1.0) is not fault.args["watch"], "only polling waits out its intervals"
     deleted = {f"pod/default/{e.object['metadata']['name']}" for e in run.events if e.type == "DELETED"}
     assert deleted >= set(fault.targets)
 
