@@ -85,9 +85,6 @@ class Course:
     def until(self, condition: str, within: float) -> Entry:
         return {"await": condition, "within": self.seconds(within)}
 
-    def _awaits(self, conditions: Iterable[str], within: float) -> list[Entry]:
-        return [self.until(text, within) for text in conditions]
-
     def answering(self, more: float = 0.0) -> Entry:
         """Returns the wait until every Service answers steadily, which allows for a start of its pods, and `more`."""
         return self.answering_within(more + _MARGIN + self.start_time(self.setup.workloads))
@@ -99,7 +96,7 @@ class Course:
     def _answering(self, service: Ref, seconds: float) -> Entry:
         streak = 1 if self.setup.is_computed(service) else self._streak
         condition = f"operations of {self.setup.application.services[service].name} answering >= {streak}"
-        return {"await": condition, "within": self.seconds(seconds + streak / self.rate)}
+        return self.until(condition, seconds + streak / self.rate)
 
     def replaced(self, *, in_turn: bool = False) -> list[Entry]:
         """Returns the waits until the workloads have their new pods, and the proxies know them."""
