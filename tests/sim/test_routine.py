@@ -113,6 +113,7 @@ def test_a_stream_without_keep_alives_still_notices_a_fault(fault, said):
         await asyncio.sleep(1000)
 
     async def read(world):
+        world.skip_routine()
         world.add("server", "a", server)
         async with Rpc(await world.join("reader", "b")).stream("server", "watch", {}) as items:
             await asyncio.sleep(101)
@@ -121,7 +122,6 @@ def test_a_stream_without_keep_alives_still_notices_a_fault(fault, said):
             await asyncio.wait_for(anext(items), 8)
 
     with SimWorld(0) as world, pytest.raises(StatusError, match=said):
-        world.skip_routine()
         world.run(read(world))
 
 

@@ -355,7 +355,8 @@ class SimWorld:
     def _is_long(self) -> bool:
         if self.network.is_forkable:
             return False
-        return self.time() >= _LONG_RUN or len(self.network.records) > JOURNAL_SPOOLING.in_memory
+        is_old = self.time() >= _LONG_RUN and self._routine is None  # without routine, time alone fills no memory
+        return is_old or len(self.network.records) > JOURNAL_SPOOLING.in_memory
 
     def _save_memory(self) -> None:
         if not self._is_long():

@@ -55,7 +55,8 @@ def test_a_fault_shows_the_same_without_the_routine(prepared, fault):
     cluster = dict(trial.document["cluster"])
     assert cluster.pop("skipRoutine")
     (_, skipped), (_, whole) = bench.perform([trial, replace(trial, document={**trial.document, "cluster": cluster})])
-    assert not whole.problem and not whole.missed
+    assert not whole.problem
+    assert not whole.missed
     assert facts(skipped) == facts(whole)
     assert times(skipped) == pytest.approx(times(whole), abs=LATENCY)
     harms, expected = (assess(setup, trial, seen).harms for seen in (skipped, whole))
