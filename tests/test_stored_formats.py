@@ -42,7 +42,7 @@ MODULES = {
     "gym round": "cluster._entrances.gym.state",
     "run folder": "cluster._experiments.execution.run_directory",
     "verdict": "cluster._experiments.report.verdict",
-    "answer of survive": "cluster._survive.report.records",
+    "answer of survive": "cluster._survive.report.result",
     "`survive.yaml`": "cluster._survive.command.settings",
     "hunt on real containers": "cluster._entrances.admin.real_hunt.folder",
     "bundle of a crash state": "cluster._experiments.execution.crash_states.bundle",

@@ -65,16 +65,12 @@ def study(
     prover = Prover(setup, explorer, bench, leads, outcomes, wanted)
     prover.prove()
     found = findings.findings_of(first, leads.values(), prover, bench, of_judge)
-    patched = {lead.identity.short: lead for lead in leads.values() if lead.mend.patches}
-    diff = None
-    if editor is not None and patched:
-        diff, values = mending.mend(first.reading.application, patched, prover, editor, bench)
-        found = tuple(findings.at_chart_value(finding, values.get(finding.id)) for finding in found)
+    diff, values = mending.mend(first.reading.application, leads.values(), prover, editor, bench)
+    found = tuple(findings.at_chart_value(finding, values.get(finding.id)) for finding in found)
 
     untried, workloads = coverage.untried_faults(rows, obstacles), coverage.workloads_of(first)
     roles = entrances.roles_of(setup)
-    names = {ref: setup.application.services[ref].name for ref in setup.questions}
-    limits = {name: options.within_of(ref) for ref, name in names.items()}
+    limits, stated_limits = _limits(setup)
     survival = Survival(
         options.world,
         options.within,
@@ -93,10 +89,17 @@ def study(
         roles=roles,
         threats=entrances.threats_to(roles, found, options.world, limits),
         diff=diff,
-        limits={name: limits[name] for ref, name in names.items() if options.stated(ref).within},
+        limits=stated_limits,
     )
     made = {key: assumption for key, assumption in grounds.assumptions(setup).items() if key in survival.assumes}
     return replace(survival, assumptions=made, gate=gate_for(survival, options, baseline))
+
+
+def _limits(setup: Setup) -> tuple[dict[str, float], dict[str, float]]:
+    """Returns the `within` of every Service, and of those for which the user has stated one."""
+    names = {ref: setup.application.services[ref].name for ref in setup.questions}
+    limits = {name: setup.options.within_of(ref) for ref, name in names.items()}
+    return limits, {name: limits[name] for ref, name in names.items() if setup.options.stated(ref).within}
 
 
 def _fitting(setup: Setup, fault: str) -> list[Ref]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol
 
@@ -67,11 +67,14 @@ class Diff:
 
 
 def mend(
-    application: Application, leads: Mapping[str, Lead], prover: Prover, editor: Editor, bench: Bench
-) -> tuple[Diff, Mapping[str, Value]]:
+    application: Application, found: Iterable[Lead], prover: Prover, editor: Editor | None, bench: Bench
+) -> tuple[Diff | None, Mapping[str, Value]]:
     """Keeps the diff, and returns it with the `values` of its draft.
 
-    `leads` are all that have a patch, by their IDs. `application` includes the workloads that did not start."""
+    `application` includes the workloads that did not start."""
+    leads = {lead.identity.short: lead for lead in found if lead.mend.patches}
+    if editor is None or not leads:
+        return None, {}
     proved = application.patched(patch for lead in leads.values() for patch in lead.mend.patches)
     left_out = {id: "it has not helped" for id, lead in leads.items() if not (lead.proof and lead.proof.helped)}
     for number in range(1, _MOST_ROUNDS + 1):
@@ -86,11 +89,15 @@ def mend(
         changed = differing(draft.application, proved)
         failures = prover.prove_diff(draft.application, changed, list(included.values()), f"diff-{number}")
         if not failures:
-            conditions = [f"{id}: {lead.mend.condition}" for id, lead in included.items() if lead.mend.condition]
-            bench.keep(DIFF, "".join(f"# Only if, for {printable(text)}\n" for text in conditions) + draft.diff)
+            bench.keep(DIFF, _preamble(included) + draft.diff)
             return Diff(DIFF, draft.root, tuple(included), left_out, bool(changed)), draft.values
         left_out |= {id: failures[lead.cause] for id, lead in included.items() if lead.cause in failures}
     return Diff("", "", (), dict.fromkeys(leads, "no set of the patches could be proved in this form") | left_out), {}
+
+
+def _preamble(included: Mapping[str, Lead]) -> str:
+    conditions = [f"{id}: {lead.mend.condition}" for id, lead in included.items() if lead.mend.condition]
+    return "".join(f"# Only if, for {printable(text)}\n" for text in conditions)
 
 
 def differing(one: Application, other: Application) -> set[Ref]:
