@@ -203,8 +203,8 @@ class Stream:
 
     def check_alive(self, now: float) -> bool:
         """Whether the stream goes on; it ends when its server has been silent for too long."""
-        heard = max(self._last, self._streams.host.routine.with_peer(self.dst).skipped_until())
-        if not self._over and now - heard > MAX_MISSED_KEEPALIVES * self._streams.keepalive:
+        alive_at = max(self._last, self._streams.host.routine.with_peer(self.dst).skipped_until())
+        if not self._over and now - alive_at > MAX_MISSED_KEEPALIVES * self._streams.keepalive:
             self._finish(StatusError("StreamBroken", f"{self.dst} has been silent on {self.kind}"))
         return not self._over
 
