@@ -89,7 +89,7 @@ def _sample(checkout: Path, words: list[str], world: str, home: Path) -> _Sample
         answer = json.loads((home / "answer/survive.json").read_bytes())
     except FileNotFoundError:
         raise UsageError(f"`survive` gave no answer: {usage.stderr[-500:]}", place=str(checkout)) from None
-    outcomes = {}
+    outcomes: dict[str, str] = {}
     for line in answer["table"]:
         outcomes |= {f"{line['fault']}/{name}": cell["outcome"] for name, cell in line["services"].items()}
     return _Sample(usage.cpu_seconds, usage.megabytes, answer["runs"], outcomes)

@@ -142,7 +142,7 @@ class Workload:
     def grace_period(self, probe: Object | None = None) -> int:
         """Returns the seconds that a container has to end, after a deletion or after this probe has failed."""
         name = "terminationGracePeriodSeconds"
-        return int((probe or {}).get(name, self.pod[name]))
+        return int(_stated(probe or {}, name, self.pod[name]))
 
     def probes(self, kind: str) -> list[Object]:
         """Returns the probes of one kind, such as "readinessProbe", of all its containers."""

@@ -22,7 +22,6 @@ from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of, name_
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.api.validate import validate
 from cluster._survive.application import environment
-from cluster._survive.application.pod_timing import pre_stop_sleep as pre_stop_sleep
 from cluster._survive.refusals import refuse_all
 
 _T = TypeVar("_T")
@@ -161,7 +160,7 @@ class Application:
     def selected_by(self, selector: Object | None, namespace: str) -> list[Ref]:
         """Returns the workloads, Jobs and CronJobs whose pods a label selector matches."""
         matcher, pairs = from_label_selector(selector), ((selector or {}).get("matchLabels") or {}).items()
-        fewest: Iterable[Ref] = min((self._by_label.get(pair, []) for pair in pairs), key=len, default=self._labels)
+        fewest: Collection[Ref] = min((self._by_label.get(pair, []) for pair in pairs), key=len, default=self._labels)
         return [ref for ref in fewest if ref.namespace == namespace and matcher.matches(self._labels[ref])]
 
     def behind(self, ref: Ref) -> list[Ref]:

@@ -1,4 +1,4 @@
-"""Reads for how long the hooks and init containers of a pod sleep, and so delay its start and its end."""
+"""Reads what delays the start and the end of a pod: the sleeps of hooks and init containers, and tolerations."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.environment import command_of, variables_of
 
+_LOST_NODE = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}
 _LONGEST = 86400.0
 """No run lasts so long, so this also stands for `sleep infinity`."""
 _BLOCK_OR_SLEEP = re.compile(
@@ -33,6 +34,12 @@ def start_delay(workload: Workload) -> float:
 def stop_delay(workload: Workload) -> float:
     """Returns the seconds for which preStop hooks keep a deleted pod running."""
     return min(max(map(pre_stop_sleep, workload.lasting_containers)), workload.grace_period())
+
+
+def lost_node_toleration(workload: Workload) -> float | None:
+    """Returns the seconds for which its pods stay on a lost node, or None if its manifest states no such limit."""
+    own = [each for each in workload.pod.get("tolerations") or () if views.tolerates(each, _LOST_NODE)]
+    return views.eviction_delay([_LOST_NODE], own) if own else None
 
 
 def init_sleep(container: Object) -> float:

@@ -200,7 +200,7 @@ def _gaps(setup: Setup) -> Iterator[str]:
 def _named_by_liveness(application: Application, workload: Workload) -> list[str]:
     """Returns the other Services whose names a liveness probe has, itself or in a variable that it uses."""
     words: set[str] = set()
-    for container in workload.containers:
+    for container in workload.lasting_containers:
         probe = container.get("livenessProbe") or {}
         hosts = ((probe.get(kind) or {}).get("host", "") for kind in ("httpGet", "tcpSocket"))
         text = " ".join([*hosts, *((probe.get("exec") or {}).get("command") or ())])

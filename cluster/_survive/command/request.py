@@ -14,7 +14,6 @@ from cluster._base.address_plan import PRIVATE
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.pod_network_choice import described
 from cluster._entrances.admin.real_hunt import load
-from cluster._entrances.admin.session import nearest
 from cluster._experiments.checkers.numbers import counted
 from cluster._survive.application import stand_ins
 from cluster._survive.application.intake import take_in
@@ -169,6 +168,7 @@ def _in_files(sources: Sources, options: Options, home: Path) -> _Found:
 def _in_cluster(given: Arguments, sources: Sources, options: Options, home: Path) -> _Found:
     from cluster._entrances.admin.loops import ThreadLoop
     from cluster._entrances.admin.runs import spec_to_run_on
+    from cluster._entrances.admin.session import nearest
     from cluster._experiments.execution.cluster_setup import check_pod_network_fits
     from cluster._survive.sources import running_cluster
 

@@ -9,11 +9,10 @@ from typing import Any, Literal
 
 from cluster._base.config import PROFILES
 from cluster._base.units import format_duration
-from cluster._kubernetes.api import views
 from cluster._survive.application.drift import may_gather
 from cluster._survive.application.model import Ref, Workload, patience
 from cluster._survive.application.options import STARTUP
-from cluster._survive.application.pod_timing import start_delay, stop_delay
+from cluster._survive.application.pod_timing import lost_node_toleration, start_delay, stop_delay
 from cluster._survive.application.setup import LAG, Setup
 
 Entry = str | dict[str, Any]
@@ -33,7 +32,6 @@ _LONGEST_REAL_DELAY = 60
 _LONGEST = 900.0
 """No wait is longer, whatever the manifests say."""
 _EVICTING = {"watch": True, "blocking": True, "mayMiss": True}
-_LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
 
 
 class Course:
@@ -104,7 +102,7 @@ class Course:
         return [self.wait(1.0), self.together(waits), self.wait(LAG + 0.5)]
 
     def until_replaced(self, workload: Workload, rounds: int) -> Entry:
-        limit = 20.0 + rounds * (self.start_time([workload]) + workload.pod["terminationGracePeriodSeconds"])
+        limit = 20.0 + rounds * (self.start_time([workload]) + workload.grace_period())
         gone = self.until(f"pods {workload.pods} terminating = 0", limit)
         return gone if workload.ref.kind == "Pod" else {"sequence": [self.until(is_ready(workload), limit), gone]}
 
@@ -131,9 +129,7 @@ class Course:
 
     def toleration(self) -> float:
         """Returns how long the pods stay on a lost node. One that stays for ever does not lengthen the trial."""
-        stated = (
-            views.eviction_delay(_LOST_NODE, workload.pod.get("tolerations") or ()) for workload in self.setup.workloads
-        )
+        stated = map(lost_node_toleration, self.setup.workloads)
         return max([self.timing.default_toleration, *filter(None, stated)])
 
 
@@ -151,13 +147,9 @@ def _rate(services: int, *, is_hurried: bool) -> float:
 
 def is_ready(workload: Workload) -> str:
     ref = workload.ref
-    if ref.kind in ("Pod", "ReplicationController") or _strategy(workload) == "OnDelete":
+    if ref.kind in ("Pod", "ReplicationController") or workload.strategy.get("type") == "OnDelete":
         return f"pods {workload.pods} are Ready"
     return f"{ref.kind.lower()} {ref.namespace}/{ref.name} is rolled out"
-
-
-def _strategy(workload: Workload) -> str:
-    return str((workload.spec.get("strategy") or workload.spec.get("updateStrategy") or {}).get("type", ""))
 
 
 def _kill(course: Course) -> list[Entry]:
@@ -182,10 +174,9 @@ def _hang(course: Course) -> list[Entry]:
 def _until_noticed(workload: Workload) -> float:
     """Returns the time in which its probes would take a pod that hangs out of the Service, or restart it."""
     ready = [patience(probe) for probe in workload.asking_probes("readinessProbe")]
-    live = [patience(probe) for probe in workload.asking_probes("livenessProbe")]
-    restarted = max(live) + workload.pod["terminationGracePeriodSeconds"] if live else 0.0
+    restarted = [patience(probe) + workload.grace_period(probe) for probe in workload.asking_probes("livenessProbe")]
     # Where readiness takes no pod out, as with a single one, only the restart ends the harm.
-    return float(max([*ready, restarted]))
+    return float(max([0, *ready, *restarted]))
 
 
 def _delete(course: Course) -> list[Entry]:
@@ -206,8 +197,8 @@ def _rollout(course: Course) -> list[Entry]:
 
 
 def _rolls_out(_: Setup, workload: Workload) -> bool:
-    partition = ((workload.spec.get("updateStrategy") or {}).get("rollingUpdate") or {}).get("partition")
-    is_held = _strategy(workload) == "OnDelete" or workload.spec.get("paused") or partition
+    partition = (workload.strategy.get("rollingUpdate") or {}).get("partition")
+    is_held = workload.strategy.get("type") == "OnDelete" or workload.spec.get("paused") or partition
     return workload.ref.kind in ("Deployment", "StatefulSet", "DaemonSet") and not is_held
 
 

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from typing import Literal
 
 from cluster._survive.application.disks import disks_of
-from cluster._survive.application.model import Ref, Workload, pre_stop_sleep
+from cluster._survive.application.model import Ref, Workload
 from cluster._survive.application.options import STARTUP
+from cluster._survive.application.pod_timing import pre_stop_sleep
 from cluster._survive.application.setup import Setup
 from cluster._survive.phrases import listed
 from cluster._survive.trials.faults import FAULTS

@@ -22,7 +22,7 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import runs
 from cluster._entrances.admin.real_hunt import load
-from cluster._experiments.campaign.job import Job, SeedFunction
+from cluster._experiments.campaign.job import SeedFunction
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.context import RunEnvironment
@@ -32,9 +32,6 @@ from cluster._experiments.scenario import reader, writer
 from cluster._experiments.scenario.model import Scenario
 from cluster._survive.trials import serialization
 from cluster._survive.trials.observation import Observation, observe
-
-TARGET = f"{__name__}:prepare"
-LOCAL = Job(TARGET, {"ends_with_input": True})
 
 
 def prepare(order: Mapping[str, Any]) -> SeedFunction:

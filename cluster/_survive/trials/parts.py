@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from cluster._kubernetes.api import views
-from cluster._kubernetes.api.meta import Object, namespace_of
+from cluster._kubernetes.api.meta import namespace_of
 from cluster._survive.application import placement, stand_ins
 from cluster._survive.application.model import BUDGET, CLAIM, Application, Ref
 
@@ -26,7 +26,7 @@ def _ties(application: Application) -> Iterator[Collection[Ref]]:
     for quota in application.objects("ResourceQuota"):
         yield [ref for ref in templates if ref.namespace == namespace_of(quota)]
     for kind in ("Service", BUDGET):
-        yield from (_selected_by(application, obj) for obj in application.objects(kind))
+        yield from (application.behind(Ref.of(obj)) for obj in application.objects(kind))
     users: dict[object, list[Ref]] = {}
     for ref, template in templates.items():
         claims = (need for need in stand_ins.needs_of(application, ref, template["spec"]) if need.kind == CLAIM)
@@ -40,17 +40,10 @@ def _ties(application: Application) -> Iterator[Collection[Ref]]:
     yield from users.values()
 
 
-def _selected_by(application: Application, obj: Object) -> list[Ref]:
-    selector = obj["spec"].get("selector")
-    if obj["kind"] == "Service":
-        selector = {"matchLabels": selector} if selector else None
-    return application.selected_by(selector, namespace_of(obj))
-
-
 def part_for(whole: Application, wanted: Collection[Ref]) -> Application:
     """Returns the application without the workloads, Services and budgets that have nothing to do with these."""
     owners = {ref for group in components(whole) if not group.isdisjoint(wanted) for ref in group}
     unused = {ref for ref, _ in whole.templates()} - owners
     for kind in ("Service", BUDGET):
-        unused.update(Ref.of(obj) for obj in whole.objects(kind) if owners.isdisjoint(_selected_by(whole, obj)))
+        unused.update(Ref.of(obj) for obj in whole.objects(kind) if owners.isdisjoint(whole.behind(Ref.of(obj))))
     return whole.without(unused)

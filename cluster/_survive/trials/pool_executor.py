@@ -20,7 +20,7 @@ from cluster._experiments.campaign.result import Result
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.sources.output_filter import OutputFilter
-from cluster._survive.trials import job, serialization
+from cluster._survive.trials import serialization
 from cluster._survive.trials.answer_folder import AnswerFolder
 from cluster._survive.trials.cache import Cache
 from cluster._survive.trials.executor import Step
@@ -33,6 +33,7 @@ _ENDING = 60.0
 """Seconds in which a worker has to take its cluster down, or heal the user's."""
 _MOST_AT_ONCE = 8
 _REPLAY, _BRANCH = (f"cluster._survive.trials.simulated_job:{name}" for name in ("prepare", "branch"))
+_REAL = Job("cluster._survive.trials.job:prepare", {"ends_with_input": True})
 _AFTER_STEADY = ("name", "title", "warmUp", "workloads", "timeline", "duration", "settle", "checks")
 """Trials that differ only in these fields have the same run up to their steady state."""
 
@@ -109,7 +110,7 @@ class Workshop:
             arguments |= {"document": document, "checkpoints": checkpoints}
             return Order(name, document["seed"], "", arguments=arguments)
         cluster, images = str(means.cluster) if trial.is_running else "", str(find_images(means.home))
-        arguments |= {"target": job.TARGET, "name": trial.name, "cluster": cluster, "images": images}
+        arguments |= {"target": _REAL.target, "name": trial.name, "cluster": cluster, "images": images}
         # In a running cluster the trials would disturb each other, and a rollout could not be repeated.
         return Order(name, document["seed"], to_yaml(document), is_alone=trial.is_running, arguments=arguments)
 
@@ -123,13 +124,14 @@ class Workshop:
         if CAN_FORK and not means.is_real:
             forks = self._stack.enter_context(closing(ForkPool(_BRANCH, most)))
             return Player(forks, self._cache, lambda: sys.maxsize)  # it chooses among all trials those that can begin
-        pool = WorkerPool(job.LOCAL, most, _REAL_PATIENCE) if means.is_real else WorkerPool(Job(_REPLAY), most)
+        pool = WorkerPool(_REAL, most, _REAL_PATIENCE) if means.is_real else WorkerPool(Job(_REPLAY), most)
         self._stack.callback(pool.dismiss, _ENDING if means.is_real else 0.0)
         return Player(pool, self._cache, lambda: most, Room() if means.is_real and not means.jobs else None)
 
     def _on_dask(self, example: Order) -> Player:
         from cluster._entrances.admin.real_hunt.on_dask import DaskRuns  # slow imports that few studies need
         from cluster._experiments.campaign.dask_pool import DaskPool
+        from cluster._survive.trials import job
 
         means = self._means
         pool: DaskRuns | DaskPool

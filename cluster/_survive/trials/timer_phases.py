@@ -7,6 +7,7 @@ import math
 from cluster._base.config import PROFILES
 from cluster._survive.application.disks import disks_of
 from cluster._survive.application.model import Ref, Workload, notices_hangs
+from cluster._survive.application.pod_timing import lost_node_toleration
 from cluster._survive.application.setup import Setup
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Yardstick, stretches
@@ -23,7 +24,8 @@ _LATENCY = 0.1
 def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> Yardstick:
     fault, within = FAULTS[trial.fault], setup.options.within_of(service)
     needed = [setup.application.workloads[ref] for ref in setup.needs[service]]
-    waits = stretches(seen, default_toleration=not any(map(_states_toleration, needed))) if fault.is_slow else []
+    is_default = all(lost_node_toleration(workload) is None for workload in needed)
+    waits = stretches(seen, default_toleration=is_default) if fault.is_slow else []
     has_pods = _has_pods(setup, trial, seen, service)
     if setup.is_real:
         return Yardstick(within, waits, fault.withholds, has_pods)
@@ -37,10 +39,6 @@ def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -
     elif fault.replaces_pods:
         luck = max(_luck_of_disks(setup, seen, workload) for workload in needed)
     return Yardstick(within - min(_LATENCY, within / 2), waits, fault.withholds, has_pods, max(0.0, luck))
-
-
-def _states_toleration(workload: Workload) -> bool:
-    return any("tolerationSeconds" in toleration for toleration in workload.pod.get("tolerations") or ())
 
 
 def _has_pods(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> bool:

@@ -6,7 +6,7 @@ import pytest
 
 from cluster._survive.application.calls import named_services
 from cluster._survive.application.options import Options
-from cluster._survive.application.pod_timing import start_delay, stop_delay
+from cluster._survive.application.pod_timing import lost_node_toleration, start_delay, stop_delay
 from cluster._survive.application.request_kinds import candidates, choose_services
 from cluster._survive.application.staging import stage_for
 from cluster._survive.application.statefulness import nature_of
@@ -92,6 +92,12 @@ def test_a_minute_of_sleep_is_one_in_every_spelling_and_place(command):
         app, workload = sleeping(where, command)
         assert start_delay(workload) == 60
         assert staged(app) == staged(sleeping(where, ["sleep", "60"])[0])
+
+
+@pytest.mark.parametrize(("key", "seconds"), [("node.kubernetes.io/unreachable", 30), ("", 30), ("spot", None)])
+def test_only_a_toleration_that_covers_a_lost_node_counts(key, seconds):
+    toleration = {"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 30}
+    assert lost_node_toleration(web(pod={"tolerations": [toleration]})[1]) == seconds
 
 
 def test_the_grace_period_ends_a_hook():

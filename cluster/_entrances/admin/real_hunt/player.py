@@ -12,9 +12,7 @@ from typing import Any, Protocol
 
 from cluster._base.program import command_line
 from cluster._entrances.admin.real_hunt.folder import HuntFolder
-from cluster._entrances.admin.real_hunt.job import JOB
 from cluster._entrances.admin.real_hunt.load import IGNORE, REMEDY, VARIABLE, Room
-from cluster._entrances.admin.real_hunt.supplies import patience
 from cluster._experiments.campaign.job import Task, TaskResult
 from cluster._experiments.campaign.pool import Event, Executor, WorkerPool
 from cluster._experiments.campaign.result import Result, unknown
@@ -139,6 +137,9 @@ class Player:
 def open_player(folder: HuntFolder, example: Scenario, jobs: int, on: str) -> Iterator[Player]:
     """Yields a player for scenarios like the `example`, on a Dask cluster or with so many `jobs`. With 0 jobs, the
     machine's load decides."""
+    from cluster._entrances.admin.real_hunt.job import JOB  # slow imports that a player of simulations never needs
+    from cluster._entrances.admin.real_hunt.supplies import patience
+
     if on:
         from cluster._entrances.admin.real_hunt.on_dask import DaskRuns
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster._survive.application.model import pre_stop_sleep
+from cluster._survive.application.pod_timing import pre_stop_sleep
 from cluster._survive.causes.kinds.evidence import SLACK, Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import Subject
