@@ -44,7 +44,7 @@ class Demands:
 
     @cached_property
     def outages(self) -> list[Outage]:
-        return [outage for effect in self._effects for outage in self._outages_by(effect)]
+        return [outage for fault in self.run.strikes if not fault.error for outage in self._outages_by(fault.effects)]
 
     def long_outages(self, windows: Sequence[Window]) -> list[Outage]:
         """Returns those that have lasted long within one of the windows."""
@@ -94,16 +94,22 @@ class Demands:
         )
         return (o for o in of_store if since <= o.start < until)
 
-    def _outages_by(self, effect: Effect) -> Iterator[Outage]:
-        members, until = self._members_in(effect.targets), min(effect.until, self.run.meta.seconds)
-        if effect.kind in ("ended", "stopped") and members:
-            yield Outage(members, effect.since, until, is_cut=False)
-        elif effect.kind == "cut":
-            senders = members if effect.targets else self.members
-            receivers = self._members_in(effect.receivers) if effect.receivers else self.members
-            # A cut that spares a member may spare the leader, which then misses no other.
-            if senders and receivers and len(self.members) > 1 and senders | receivers == self.members:
-                yield Outage(senders, effect.since, until, is_cut=True)
+    def _outages_by(self, effects: Sequence[Effect]) -> Iterator[Outage]:
+        cuts: list[Outage] = []
+        spared = self.members
+        for effect in effects:
+            members, until = self._members_in(effect.targets), min(effect.until, self.run.meta.seconds)
+            if effect.kind in ("ended", "stopped") and members:
+                yield Outage(members, effect.since, until, is_cut=False)
+            elif effect.kind == "cut":
+                senders = members if effect.targets else self.members
+                receivers = self._members_in(effect.receivers) if effect.receivers else self.members
+                if senders and receivers:
+                    cuts.append(Outage(senders, effect.since, until, is_cut=True))
+                    spared -= senders | receivers
+        # A fault that spares a member may spare the leader, which then misses no other.
+        if not spared and len(self.members) > 1:
+            yield from cuts
 
     def _members_in(self, names: Sequence[str]) -> frozenset[str]:
         return frozenset(each for each in self.members if each in names or machine_of(self.run, each) in names)
