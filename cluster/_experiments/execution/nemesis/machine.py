@@ -125,10 +125,11 @@ async def _empty(act: ActionContext, evictor: Evictor, machine: str) -> set[str]
         if watches_budgets(act):
             await evictor.ask_on_changes(act.observer, pods, end)
             await _until_gone(act, pods, end)
+            await asyncio.sleep(POLL_INTERVAL)
         else:
             for pod in pods:
                 await evictor.ask(pod)
-        await act.observer.wait_change(POLL_INTERVAL)
+            await act.observer.wait_change(POLL_INTERVAL)
 
 
 async def _until_gone(act: ActionContext, pods: Sequence[Object], end: float) -> None:
