@@ -1,0 +1,68 @@
+"""The warm-up of a scenario, and a run that goes on as another scenario."""
+
+from dataclasses import replace
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._experiments.execution import branching
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.scenario import reader, writer
+from cluster._world.sim import SimWorld
+
+APPLY = {"apply": {"object": [{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "early"}}]}}
+
+
+def scenario(**fields):
+    cluster = {"masters": 1, "workers": 1, "profile": "kubernetes"}
+    plain = {"capstan": 1, "cluster": cluster, "duration": 0.5, "settle": 0, "checks": ["faults-hit"]}
+    return reader.of_data(plain | fields, "test")
+
+
+@pytest.fixture
+def branch(monkeypatch):
+    with SimWorld(0, tolerate_exits=True) as world:  # a branch leaves its world to the end of its process
+        monkeypatch.setattr(branching, "SimWorld", lambda *_, **__: world)
+        yield branching.simulate_branch
+
+
+@pytest.mark.slow
+def test_a_branch_is_the_run_of_its_last_scenario_to_the_message(branch):
+    second = scenario(warmUp=[APPLY], timeline=[{"kill": "scheduler-0"}])
+    last = scenario(warmUp=[APPLY, {"wait": 1}], workload="objects", timeline=[{"isolate": "worker-0"}], name="last")
+    run, alone = branch(scenario(), iter([second, last, last]).__next__), simulate(last, 0)
+    assert replace(run, meta=replace(run.meta, digest=alone.meta.digest)) == alone
+    applied = next(moment.time for moment in run.moments if moment.role == "change")
+    assert run.meta.complete
+    assert applied + 1 <= run.meta.phases["timeline"][0] < min(operation.end for operation in run.operations)
+
+
+def test_a_scenario_that_begins_otherwise_is_refused(branch):
+    first = scenario(warmUp=[APPLY])
+    with pytest.raises(UsageError, match="does not begin as"):
+        branch(first, iter([first, scenario(warmUp=[{"wait": 1}])]).__next__)
+
+
+def test_a_run_whose_warm_up_fails_does_not_start():
+    run = simulate(scenario(warmUp=[{"await": "nodes notready >= 1", "within": 0.1}]), 0)
+    assert run.meta.problem.startswith("the warm-up failed: await nodes notready")
+    assert "timeline" not in run.meta.phases
+
+
+def test_a_warm_up_is_written_and_read_again():
+    (step,) = reader.read(writer.dump(scenario(warmUp=[APPLY])), "again").warm_up
+    assert list(step.args["object"]) == APPLY["apply"]["object"]
+
+
+@pytest.mark.parametrize(
+    ("entry", "text"),
+    [
+        ({"sequence": [{"kill": "store-0"}]}, "kill is a fault"),
+        ({"say": "hello", "at": 0.1}, "`at` counts from"),
+        ({"say": "hello", "every": 1}, "never end"),
+        ({"await": "operations answering >= 1"}, "before there are operations"),
+    ],
+)
+def test_what_needs_the_timeline_is_refused_in_a_warm_up(entry, text):
+    with pytest.raises(UsageError, match=text):
+        scenario(warmUp=[entry])
