@@ -603,7 +603,6 @@ PROGRAMS = (
     "cluster/_base/compiled/wheel.py",
     "cluster/_course/labs/process/guards.py",
     "cluster/_experiments/campaign/worker.py",
-    "cluster/_experiments/campaign/fork_worker.py",
     "cluster/_experiments/execution/user_function.py",
     "cluster/_experiments/execution/workloads/clients/",
     "cluster/_world/proc/sandbox/launch.py",

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from importlib import import_module
 
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.runner import Runner, run_to_end
@@ -15,6 +16,22 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.scenario import inspection
 from cluster._experiments.scenario.model import Scenario
 from cluster._world.sim import SimWorld
+
+_LOADED_BY_NAME = (
+    "store.member",
+    "cluster._kubernetes.apiserver.component",
+    "cluster._kubernetes.controllers.manager",
+    "cluster._kubernetes.scheduler.component",
+    "nodes._kubelet.component",
+    "nodes._proxy.component",
+    "nodes._network.datapath.computed",
+)
+
+
+def preload() -> None:
+    """Imports what each beginning or branch would otherwise import for itself."""
+    for name in _LOADED_BY_NAME:
+        import_module(name)
 
 
 def simulate_branch(first: Scenario, checkpoint: Callable[[], Scenario]) -> Run:

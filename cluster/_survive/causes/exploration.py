@@ -34,6 +34,7 @@ class Explorer:
         self._bench = bench
         self._first = first
         self._planned = runs
+        self._kept: dict[str, tuple[Trial, Sequence[Any]]] = {}
 
     def explore(self, setup: Setup, aims: Aims, suffix: str = "") -> list[Outcome]:
         """Returns what each fault did to each of its workloads.
@@ -66,6 +67,9 @@ class Explorer:
         return file
 
     def _keep(self, setup: Setup, trial: Trial, checks: Sequence[Any]) -> str:
+        if self._kept.get(trial.name) == (trial, checks):  # one run proves many patches
+            return scenario_file(trial)
+        self._kept[trial.name] = trial, checks
         document = trial.document
         if trial.is_running and FAULTS[trial.fault].progress == "rollout":
             # The same annotation again would start no rollout.
@@ -88,12 +92,12 @@ class Explorer:
 
     def _report(self, setup: Setup, outcome: Outcome, *, is_proof: bool) -> None:
         self.runs += 1
-        harms = {setup.application.services[ref].name: harm for ref, harm in outcome.harms.items()}
-        if outcome.judged.harm is not None:
+        services = setup.application.services
+        harms = {services[ref].name: harm for ref, harm in outcome.harms.items() if not outcome.problem_of(ref)}
+        if outcome.judged.harm is not None and not outcome.problem:
             harms[JUDGE] = outcome.judged.harm
-        if outcome.problem:
-            harms = {}
-        self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, outcome.problem, is_proof))
+        problem = outcome.problem or ("" if harms else next(iter(outcome.unknown.values()), ""))
+        self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, problem, is_proof))
 
 
 def _with_gaps(batch: Sequence[Trial]) -> list[Trial]:

@@ -40,6 +40,11 @@ class Outcome:
     judged: Cell = Cell()
     judge_output: Sequence[str] = ()
     notes: Sequence[str] = ()
+    unknown: Mapping[Ref, str] = field(default_factory=dict)
+
+    def problem_of(self, service: Ref) -> str:
+        """Returns why the run shows nothing of this Service, or ""."""
+        return self.problem or self.unknown.get(service, "")
 
 
 def assess(setup: Setup, trial: Trial, seen: Observation) -> Outcome:
@@ -68,11 +73,14 @@ def _measured(setup: Setup, trial: Trial, seen: Observation) -> Outcome:
             harms[service.ref] = harm
             strips[service.ref] = strip_of(seen, service, kept_name(service) if harm.is_of_kept else service.name)
     causes = {ref: diagnosis.causes(ref, harm) for ref, harm in harms.items() if harm}
-    problem = ""
-    if diagnosis.too_slow and not causes:
-        problem = f"the rollout of {application.title_of(diagnosis.too_slow[0])} was slower than the run"
+    unknown = {}
+    for slow in diagnosis.too_slow:
+        unharmed = (ref for ref in harms if slow in setup.needs[ref] and ref not in causes)
+        unknown |= dict.fromkeys(unharmed, f"the rollout of {application.title_of(slow)} was slower than the run")
     events = {ref: diagnosis.event_of(ref) for ref in diagnosis.blockers}
-    return Outcome(trial, diagnosis.struck, harms, causes, problem, diagnosis.blockers, events, strips=strips)
+    return Outcome(
+        trial, diagnosis.struck, harms, causes, "", diagnosis.blockers, events, strips=strips, unknown=unknown
+    )
 
 
 def _harm_to(service: Service, setup: Setup, trial: Trial, seen: Observation) -> Harm:

@@ -22,7 +22,6 @@ from cluster._survive.trials.executor import Bench
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
 from cluster._survive.trials.parts import part_for
-from cluster._survive.trials.scenarios import Trial
 from cluster._survive.trials.strips import Strip
 
 _MOST_ROUNDS = 4
@@ -244,24 +243,23 @@ class Prover:
         service, before = lead.sightings[0]
         aim = lead.cause.other or lead.cause.workload
         again = [outcome for outcome in outcomes if outcome.trial.fault == before.fault and aim in outcome.struck]
-        judged = [outcome for outcome in again if service in outcome.harms and not outcome.problem]
+        judged = [outcome for outcome in again if service in outcome.harms and not outcome.problem_of(service)]
         if not judged:
-            problem = next((outcome.problem for outcome in again if outcome.problem), "the fault met nothing")
+            problem = next(filter(None, (outcome.problem_of(service) for outcome in again)), "the fault met nothing")
             return Proof(None, before, problem=problem)
         worst = max(judged, key=lambda outcome: outcome.harms[service].weight)
         left = {cause for outcome in judged for cause in outcome.causes.get(service, ())}
         helped, gain = verdict(lead.cause, before.harm, worst.harms[service], left)
         rest = sorted({cause.kind for cause in left if CAUSES[cause.kind].category != "inherent"})
-        file, beside = self._keep_guard(mended, worst.trial, outcomes), self._files_for(service, but=lead)
+        file, beside = self._keep_guard(mended, worst), self._files_for(service, but=lead)
         return Proof(helped, before, worst.harms[service], file, beside, gain=gain, rest=tuple(rest))
 
-    def _keep_guard(self, mended: Setup, trial: Trial, outcomes: Sequence[Outcome]) -> str:
+    def _keep_guard(self, mended: Setup, outcome: Outcome) -> str:
         """Keeps a scenario that guards what the patches have reached: that no request fails, or else that no Service
-        is down."""
-        measured = next(outcome for outcome in outcomes if outcome.trial is trial)
-        harms = measured.harms.items()
-        guarded = {ref: Harm() if harm and not harm.is_of_kept else Harm("degraded") for ref, harm in harms}
-        return self._explorer.keep(mended, trial, guarded, awaits_drain=True)
+        is down. One that stays down is left out, or it would fail the proofs of the others."""
+        harms = {ref: harm for ref, harm in outcome.harms.items() if harm.outcome != "down"} or outcome.harms
+        guarded = {ref: Harm() if harm and not harm.is_of_kept else Harm("degraded") for ref, harm in harms.items()}
+        return self._explorer.keep(mended, outcome.trial, guarded, awaits_drain=not outcome.blockers)
 
     def _uncover(self, mended: Setup, outcomes: Sequence[Outcome]) -> list[Lead]:
         """Adds the flaws that only the patched application shows. Returns those that have a patch."""
@@ -299,7 +297,9 @@ def _fitting(mended: Setup, wanted: Collection[tuple[str, Ref]]) -> Aims:
 def _worst_harms(outcomes: Sequence[Outcome]) -> dict[tuple[str, Ref], tuple[Harm, Strip | None]]:
     worst: dict[tuple[str, Ref], tuple[Harm, Strip | None]] = {}
     for outcome in outcomes:
-        for service, harm in () if outcome.problem else outcome.harms.items():
+        for service, harm in outcome.harms.items():
+            if outcome.problem_of(service):
+                continue
             key = outcome.trial.fault, service
             if key not in worst or harm.weight >= worst[key][0].weight:
                 worst[key] = harm, outcome.strips.get(service)

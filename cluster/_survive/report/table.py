@@ -25,8 +25,8 @@ def row_of(setup: Setup, fault: str, outcomes: Sequence[Outcome], leads: Mapping
 
 def _cell(setup: Setup, fault: str, service: Ref, outcomes: Sequence[Outcome], leads: Mapping[Cause, Lead]) -> Cell:
     own = [outcome for outcome in outcomes if service in outcome.harms]
-    problem = next((outcome.problem for outcome in own if outcome.problem), "")
-    judged = [outcome for outcome in own if not outcome.problem]
+    problem = next(filter(None, (outcome.problem_of(service) for outcome in own)), "")
+    judged = [outcome for outcome in own if not outcome.problem_of(service)]
     if not judged:
         return Cell(None, problem)
     shown = max(judged, key=lambda outcome: outcome.harms[service].weight)

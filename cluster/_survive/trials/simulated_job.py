@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster._experiments.campaign.job import SeedFunction
 from cluster._experiments.campaign.result import Result
-from cluster._experiments.execution.branching import simulate_branch
+from cluster._experiments.execution.branching import preload, simulate_branch
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import parse_context, reader, yaml_source
 from cluster._experiments.scenario.model import Scenario
@@ -21,6 +21,7 @@ from cluster._survive.trials.observation import observe
 from cluster._survive.trials.serialization import result_of
 
 Order = Mapping[str, Any]
+preload()  # only workers import this module, and a pool forks them afterwards
 
 
 def branch(order: Order, checkpoint: Callable[[], Order]) -> Result:

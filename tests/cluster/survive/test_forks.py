@@ -4,8 +4,17 @@ import pytest
 
 import capstan
 from cluster._survive.application.yaml_files import to_yaml
-from cluster._survive.trials import pool_executor
-from tests.cluster.survive.applications import CAREFUL, HASTY, SimulatedBench, deployment, service, verdict_of
+from cluster._survive.trials import pool_executor, stalls
+from tests.cluster.survive.applications import (
+    CAREFUL,
+    HASTY,
+    SimulatedBench,
+    application,
+    deployment,
+    service,
+    survive,
+    verdict_of,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -34,3 +43,11 @@ def test_every_observation_equals_that_of_a_run_by_itself(tmp_path, monkeypatch,
     assert len(beginnings) == len({trial.objects for trial in trials}) == 2
     assert "api" not in {pod.owner.name for pod in made[-1][1].pods}  # the proofs concern only web
     assert verdict_of(next(folder.glob(f"{faults[-1]}-???.yaml"))).outcome == "violated"
+
+
+def test_a_rollout_that_outlasts_the_run_leaves_only_its_own_service_unknown(tmp_path, monkeypatch):
+    monkeypatch.setattr(stalls, "unfinished", lambda trial, _: [ref for ref in trial.workloads if ref.name == "api"])
+    monkeypatch.setattr(stalls, "is_rolling_on", lambda *_: True)
+    objects = deployment(container=CAREFUL), service(), deployment("api", container=CAREFUL), service("api")
+    row = survive(application(*objects), tmp_path, "rollout").table["rollout"]
+    assert (row["api"].outcome, row["web"].outcome) == ("unknown", "unharmed")
