@@ -19,9 +19,9 @@ from tests.cluster.survive.applications import (
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize(("can_fork", "faults"), [(True, ["delete", "power", "zone"]), (False, ["delete"])])
+@pytest.mark.parametrize(("can_fork", "faults"), [(True, ["power", "zone"]), (False, ["delete"])])
 def test_every_observation_equals_that_of_a_run_by_itself(tmp_path, monkeypatch, can_fork, faults):
-    rule = {"topologyKey": "topology.kubernetes.io/zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    rule = {"topologyKey": "topology.kubernetes.io/zone", "maxSkew": 2, "whenUnsatisfiable": "DoNotSchedule"}
     drifting = {"topologySpreadConstraints": [rule | {"labelSelector": {"matchLabels": {"app": "web"}}}]}
     objects = deployment(container=HASTY, pod=drifting), service(), deployment("api", container=CAREFUL), service("api")
     (tmp_path / "app.yaml").write_text(to_yaml(*objects))

@@ -14,7 +14,7 @@ from cluster._experiments.campaign.fork_pool import ForkPool
 from cluster._experiments.campaign.job import Task
 from cluster._experiments.campaign.worker_process import ROOT
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.proc
 JOB = "tests.cluster.experiments.campaign.forked_job:stages"
 
 
