@@ -26,7 +26,7 @@ class Patience:
 
     def allowed(self, condition: Condition, within: float) -> float:
         """Returns the seconds to wait for a condition whose entry allows `within`."""
-        if self._key(condition) not in self._in_vain:
+        if within <= _GLANCE or self._key(condition) not in self._in_vain:
             return within
         self._forget_if_changed()
         spent = self._in_vain.get(self._key(condition), 0.0)

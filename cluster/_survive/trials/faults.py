@@ -204,11 +204,9 @@ def _rolls_out(_: Setup, workload: Workload) -> bool:
 
 def _drain(course: Course) -> list[Entry]:
     everything = course.setup.application.workloads.values()
-    start = course.start_time(everything)
-    limit = 10.0 + start + max(map(stop_delay, everything))
+    limit = 10.0 + course.start_time(everything) + max(map(stop_delay, everything))
     drain = {"drain": f"node-of:{course.workloads[0].pods}", "within": course.seconds(limit), **_EVICTING}
-    started = [course.until(is_ready(each), start) for each in course.workloads if _is_ready_blindly(each)]
-    return [course.lag(), drain, *started, course.wait(LAG + 1.0), course.answering(), "heal"]
+    return [course.lag(), drain, *_blind_starts(course), course.wait(LAG + 1.0), course.answering(), "heal"]
 
 
 def _upgrade(course: Course) -> list[Entry]:
@@ -229,9 +227,14 @@ def time_without_nodes(setup: Setup, workload: Workload) -> float:
     return NEW_NODES + max(stop_delay(setup.application.workloads[ref]) for ref in (workload.ref, *beside))
 
 
-def _is_ready_blindly(workload: Workload) -> bool:
-    has_successors = workload.replicas > 1 and workload.ref.kind not in ("DaemonSet", "StatefulSet")
-    return has_successors and not workload.probes("readinessProbe") and not workload.probes("startupProbe")
+def _blind_starts(course: Course) -> list[Entry]:
+    """Returns the wait for pods that are ready without a probe. They can fail requests after their Service is back."""
+    waits = [
+        course.until(is_ready(each), _MARGIN + course.start_time([each]))
+        for each in course.setup.workloads
+        if course.setup.pods_beside(each) > 1 and not each.probes("readinessProbe") and not each.probes("startupProbe")
+    ]
+    return [course.together(waits)] if waits else []
 
 
 def warm_up(course: Course, aim: Aim) -> Iterator[Entry]:
@@ -251,8 +254,9 @@ def _lose(action: str, role: str, course: Course) -> list[Entry]:
     noticed = course.until("nodes notready >= 1", 2 * course.timing.node_monitor_grace + 10.0)
     replaced = course.toleration() + 2 * course.timing.eviction_interval
     first = [{action: f"{role}:{course.workloads[0].pods}"}, noticed]
-    if any(map(_is_ready_blindly, course.setup.workloads)):  # its new pods can fail requests long after it answers
-        return [*first, course.wait(replaced + course.timeout), course.answering(), "heal"]
+    if started := _blind_starts(course):  # a StatefulSet's pods start only when their node is back
+        back = [*started, course.wait(LAG), course.answering()]
+        return [*first, course.wait(replaced + course.timeout), course.answering(), "heal", *back]
     return [*first, course.wait(course.timeout), course.answering(replaced), "heal"]
 
 

@@ -88,8 +88,10 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     workloads = setup.workloads if address else [application.workloads[ref] for ref in refs]
     fast = setup.stage.is_fast if setup.is_running else kind.is_slow and setup.is_real
     course = Course(setup, workloads, kind, fast=fast, address=address)
-    back_off = _BACK_OFF if kind.withholds else 0.0
-    timeline = [course.answering(30.0), *kind.entries(course), course.answering(back_off)]
+    timeline = [course.answering(30.0), *kind.entries(course)]
+    # After a lost node, only a real program can show more than whether it had recovered by then.
+    if setup.is_real or not kind.is_slow:
+        timeline.append(course.answering(_BACK_OFF if kind.withholds else 0.0))
     aim = "" if kind.aim == "all" else application.distinct_name_of(refs[0]).replace(":", "-")
     name = "-".join(filter(None, (fault, aim))) + suffix
     moment = moment_of(setup, fault, refs)
