@@ -53,7 +53,8 @@ def missing_claim(application: Application, ref: Ref) -> Object:
 
 def disk_of(application: Application, claim: Object) -> Disk:
     is_exclusive = volume_views.single_node(claim)
-    class_name = _class_name(application, claim)
+    usual = volume_views.default_class(application.objects("StorageClass"))
+    class_name = views.storage_class_name(claim) if volume_views.has_class(claim) else usual
     volume = _static_volume(application, claim, class_name)
     storage_class = application.find(Ref("StorageClass", "", class_name))
     reach = None
@@ -68,12 +69,6 @@ def disk_of(application: Application, claim: Object) -> Disk:
     if not is_exclusive:
         return Disk("cluster", is_exclusive=False)  # only a file server lets several nodes mount it
     return Disk(_reach_by_name(class_name) or "zone", is_exclusive=True, is_assumed=True)
-
-
-def _class_name(application: Application, claim: Object) -> str:
-    if volume_views.has_class(claim):
-        return views.storage_class_name(claim)
-    return volume_views.default_class(application.objects("StorageClass"))
 
 
 def _static_volume(application: Application, claim: Object, class_name: str) -> Object | None:

@@ -110,7 +110,8 @@ class Options:
         if (stated := self.stated_start(workload.ref)) is not None:
             return stated
         # Its probes would kill a program that is slower than they allow, which the user's program cannot be.
-        return min([STARTUP, *map(_last_chance, _killing_probes(workload))])
+        probes = (each.get("startupProbe") or each.get("livenessProbe") for each in workload.lasting_containers)
+        return min([STARTUP, *map(_last_chance, filter(None, probes))])
 
     def check_names(self, application: Application) -> None:
         """Raises UsageError for a workload or a Service that does not exist."""
@@ -130,11 +131,6 @@ class Options:
 def names_of(ref: Ref) -> tuple[str, ...]:
     """Returns the ways in which an option can name an object, the most exact first."""
     return f"{ref.namespace}/{ref.name}", f"{ref.name}.{ref.namespace}", ref.name
-
-
-def _killing_probes(workload: Workload) -> list[dict[str, int]]:
-    probes = (each.get("startupProbe") or each.get("livenessProbe") for each in workload.lasting_containers)
-    return [probe for probe in probes if probe]
 
 
 def _last_chance(probe: Mapping[str, int]) -> float:

@@ -28,15 +28,11 @@ def affinity(pod: Object, which: str) -> Object:
     return (pod.get("affinity") or {}).get(which) or {}
 
 
-def node_terms(pod: Object) -> list[Object]:
-    """Returns the terms of its node affinity, the required ones first."""
+def node_expressions(pod: Object) -> Iterator[Object]:
+    """Yields the expressions of its node affinity, the required ones first."""
     given = affinity(pod, "nodeAffinity")
     required = (given.get(REQUIRED) or {}).get("nodeSelectorTerms") or ()
-    return [*required, *(weighted["preference"] for weighted in given.get(PREFERRED) or ())]
-
-
-def node_expressions(pod: Object) -> Iterator[Object]:
-    for term in node_terms(pod):
+    for term in (*required, *(weighted["preference"] for weighted in given.get(PREFERRED) or ())):
         yield from term.get("matchExpressions") or ()
 
 

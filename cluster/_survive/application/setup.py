@@ -99,14 +99,10 @@ class Setup:
         is_open = self.options.stated(service.ref).keeps_alive is None and not service.is_local
         return self.is_real and is_open and self.questions[service.ref].protocol == "http"
 
-    @cached_property
-    def _called(self) -> frozenset[Ref]:
-        return frozenset().union(*self.calls.values())
-
     def callers(self, called: Iterable[Ref]) -> list[Workload]:
-        wanted = self._called.intersection(called)
-        if not wanted:
+        if not self.calls:
             return []
+        wanted = set(called)
         return [workload for workload in self.workloads if wanted & self.calls.get(workload.ref, frozenset())]
 
     def room_of(self, workload: Ref) -> Ref | None:

@@ -24,7 +24,7 @@ def needed_keys(application: Application) -> dict[Ref, set[str]]:
     """Returns each object without which some pod could not start, with the keys that pods read from it."""
     found: dict[Ref, set[str]] = {}
     for owner, template in application.templates():
-        for ref, keys in _needs(application, owner, template["spec"]):
+        for ref, keys in needs_of(application, owner, template["spec"]):
             found.setdefault(ref, set()).update(keys)
     return {ref: keys for ref, keys in found.items() if not is_in_every_cluster(ref)}
 
@@ -33,7 +33,7 @@ def refuse_deleted_hooks(application: Application, hooks: Sequence[Manifest]) ->
     """Raises UsageError if a workload needs an object that helm deletes. No stand-in may hide that."""
     deleted, errors = {Ref.of(hook.object): hook for hook in hooks}, []
     for owner, template in application.templates():
-        for ref in dict(_needs(application, owner, template["spec"])):
+        for ref in dict(needs_of(application, owner, template["spec"])):
             if owner in application.workloads and ref in deleted and ref not in application.manifests:
                 text = f"{application.title_of(owner)} needs the {ref.kind} {ref.name}, which helm deletes "
                 text += "when its hook has succeeded, so no pod can start"
@@ -58,12 +58,8 @@ def keys_of(obj: Object) -> set[str]:
     return {key for field in ("data", "stringData", "binaryData") for key in dict_or_empty(obj.get(field))}
 
 
-def needs_of(application: Application, owner: Ref, pod: Object) -> list[Ref]:
-    """Returns the objects without which a pod could not start."""
-    return [ref for ref, _ in _needs(application, owner, pod)]
-
-
-def _needs(application: Application, owner: Ref, pod: Object) -> Iterator[tuple[Ref, list[str]]]:
+def needs_of(application: Application, owner: Ref, pod: Object) -> Iterator[tuple[Ref, list[str]]]:
+    """Yields the objects without which a pod could not start, each with the keys that it reads."""
     for kind, name, reference in (found for source in _sources(pod) for found in references(source)):
         if not reference.get("optional"):
             yield Ref(kind, owner.namespace, name), keys_read(reference)

@@ -10,9 +10,9 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 
-from cluster._kubernetes.api.meta import Object, dict_or_empty
+from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.environment import references
-from cluster._survive.application.model import Application, Workload, image_name
+from cluster._survive.application.model import Application, Workload, field_at, image_name
 from cluster._survive.application.routes import webhooks_of
 
 _DATABASE = "A second replica would be a second, unrelated database. Use its own replication with a failover, through "
@@ -85,7 +85,7 @@ def nature_of(application: Application, workload: Workload) -> Nature | None:
     for rule in _SIGNS_OF_DATA:
         if found := rule(application, workload):
             return found
-    if _runs_several(application, workload):
+    if max(workload.replicas, _most_replicas(application, workload)) > 1:
         return None  # the weaker signs are refuted by what the user does already
     for rule in _SIGNS_OF_A_SINGLETON:
         if found := rule(application, workload):
@@ -93,15 +93,9 @@ def nature_of(application: Application, workload: Workload) -> Nature | None:
     return None
 
 
-def _runs_several(application: Application, workload: Workload) -> bool:
-    return workload.replicas > 1 or _most_replicas(application, workload) > 1
-
-
 def _most_replicas(application: Application, workload: Workload) -> int:
     """Returns the most that its autoscaler allows, or 0 if it has none."""
-    if workload.autoscaler is None:
-        return 0
-    most = dict_or_empty(application.manifests[workload.autoscaler].object.get("spec")).get("maxReplicas")
+    most = field_at(workload.autoscaler and application.find(workload.autoscaler), "spec").get("maxReplicas")
     return most if isinstance(most, int) else 0
 
 

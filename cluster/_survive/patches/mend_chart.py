@@ -143,11 +143,8 @@ class Chart:
         return files.touches([*self._given_files, *self._further]) or bool(self._changed_within(files))
 
     def _changed_within(self, files: Files) -> list[Path]:
-        if not self._chart.is_dir():
-            return []
-        return [
-            file for file in (self._chart / VALUES, *self._chart.glob(f"charts/*/{VALUES}")) if files.touches([file])
-        ]
+        own = (self._chart / VALUES, *self._chart.glob(f"charts/*/{VALUES}")) if self._chart.is_dir() else ()
+        return [file for file in own if files.touches([file])]
 
     def read(self, files: Files) -> list[Manifest]:
         """Returns the objects that the draft renders to. Raises Unfit if the values have not arrived, or UsageError."""

@@ -91,7 +91,9 @@ class _Export:
         ref = Ref(str(owner.get("kind")), meta.namespace_of(obj), str(owner.get("name")))
         if ref in self._objects and not may_be_custom(owner):
             return
-        if ref.kind != "Node" and _spec(obj).get("replicas") != 0:  # neither a mirror pod nor an old revision
+        if (
+            ref.kind != "Node" and field_at(obj, "spec").get("replicas") != 0
+        ):  # neither a mirror pod nor an old revision
             self._orphans.append(f"those of {ref.kind} {ref.name}")
 
     def _is_made_for_another(self, obj: Object) -> bool:
@@ -99,7 +101,7 @@ class _Export:
         ref, annotations = Ref.of(obj), meta.annotations_of(obj)
         if ref.kind == "Endpoints":
             service = self._objects.get(ref._replace(kind="Service"))
-            return service is None or bool(_spec(service).get("selector"))
+            return service is None or bool(field_at(service, "spec").get("selector"))
         if ref.kind == "EndpointSlice":
             manager = str(meta.labels_of(obj).get("endpointslice.kubernetes.io/managed-by"))
             return bool(_controller(obj)) or manager.endswith("controller.k8s.io")
@@ -117,17 +119,13 @@ def _namespace(obj: Object) -> str:
     return meta.name_of(obj) if obj["kind"] == "Namespace" else meta.namespace_of(obj)
 
 
-def _spec(obj: Object) -> Object:
-    return dict_or_empty(obj.get("spec"))
-
-
 def _controller(obj: Object) -> Object:
     owners = map(dict_or_empty, list_or_empty(obj["metadata"].get("ownerReferences")))
     return next((owner for owner in owners if owner.get("controller")), {})
 
 
 def _claim_templates(obj: Object) -> list[Object]:
-    return list(map(dict_or_empty, list_or_empty(_spec(obj).get("volumeClaimTemplates"))))
+    return list(map(dict_or_empty, list_or_empty(field_at(obj, "spec").get("volumeClaimTemplates"))))
 
 
 def _claim_prefixes(obj: Object) -> list[tuple[str, str]]:
@@ -175,7 +173,7 @@ def _remove(mapping: object, *names: str) -> None:
 
 def _strip_pod(pod: Object) -> None:
     """Removes what admission and the scheduler have added. Admission refuses a priority that it has not set itself."""
-    spec = _spec(pod)
+    spec = field_at(pod, "spec")
     _remove(spec, "nodeName", "priority", "preemptionPolicy", "overhead", "ephemeralContainers")
     _remove_token(spec, "volumes")
     for container in (*list_or_empty(spec.get("initContainers")), *list_or_empty(spec.get("containers"))):
@@ -189,7 +187,7 @@ def _remove_token(holder: Object, field: str) -> None:
 
 
 def _strip_job(job: Object) -> None:
-    spec = _spec(job)
+    spec = field_at(job, "spec")
     if spec.get("manualSelector"):
         return
     _remove(spec, "selector")
@@ -207,8 +205,8 @@ _STRIPPERS: dict[str, Callable[[Object], None]] = {
     "Pod": _strip_pod,
     "Job": _strip_job,
     "StatefulSet": _strip_stateful_set,
-    CLAIM: lambda claim: _remove(_spec(claim), "volumeName"),
-    "PersistentVolume": lambda volume: _remove(_spec(volume).get("claimRef"), "uid", "resourceVersion"),
+    CLAIM: lambda claim: _remove(field_at(claim, "spec"), "volumeName"),
+    "PersistentVolume": lambda volume: _remove(field_at(volume, "spec").get("claimRef"), "uid", "resourceVersion"),
     "ServiceAccount": lambda account: _remove(account, "secrets"),
     "Namespace": lambda namespace: _remove(namespace, "spec"),
 }

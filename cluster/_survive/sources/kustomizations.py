@@ -130,9 +130,7 @@ def _references(fields: Object) -> Iterator[tuple[str, str]]:
         for entry in value if isinstance(value, list) else [value]:
             if isinstance(entry, dict):
                 yield from ((name, path) for path in _paths_in(name, _in_small_letters(entry)))
-            elif isinstance(entry, str) and name in _LISTS_OF_PATHS:
-                yield name, entry
-            elif isinstance(entry, str) and name == "patches":  # as releases before kustomize 5 allowed
+            elif isinstance(entry, str) and name in (*_LISTS_OF_PATHS, "patches"):  # that was one before kustomize 5
                 yield name, entry
 
 

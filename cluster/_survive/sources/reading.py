@@ -152,8 +152,7 @@ class _Reader:
             raise _missing(given)
         elif charts.is_chart(path):
             self._take(path, self._helm.read(path))
-            self._sources.charts[str(path)] = self._helm
-            self._offer_options(path)
+            self._note_chart(path, self._helm)
         elif kustomizations.file_in(path):
             self._take(path, kustomizations.Kustomizations().at(path).read(namespace, is_named=True))
         elif path.is_dir():
@@ -169,8 +168,7 @@ class _Reader:
             self._take(piece.path, piece.reading)
             if piece.installation.form is Form.CHART:
                 self._found_charts.append(piece.path)
-                self._sources.charts[str(piece.path)] = helm
-                self._offer_options(piece.path)
+                self._note_chart(piece.path, helm)
 
     def _take(self, path: Path, reading: Reading) -> None:
         self.warnings[path] = reading.warnings
@@ -178,7 +176,8 @@ class _Reader:
         self.account.refusals += reading.errors
         self.readings.append(reading)
 
-    def _offer_options(self, chart: Path) -> None:
+    def _note_chart(self, chart: Path, helm: Helm) -> None:
+        self._sources.charts[str(chart)] = helm
         if not self._sources.release and _UNNAMED not in self.account.remarks:
             self.account.remarks.append(_UNNAMED)
         files = sorted(filter(is_for_production, chart.glob("*values*.y*ml")))

@@ -29,7 +29,7 @@ def _ties(application: Application) -> Iterator[Collection[Ref]]:
         yield from (application.behind(Ref.of(obj)) for obj in application.objects(kind))
     users: dict[object, list[Ref]] = {}
     for ref, template in templates.items():
-        claims = (need for need in stand_ins.needs_of(application, ref, template["spec"]) if need.kind == CLAIM)
+        claims = (need for need, _ in stand_ins.needs_of(application, ref, template["spec"]) if need.kind == CLAIM)
         for shared in (*claims, *("a port of the nodes" for _ in views.host_ports(template))):
             users.setdefault(shared, []).append(ref)
         for rule in placement.topology_rules(template["spec"]):

@@ -11,7 +11,7 @@ from cluster._containers.simulated.manifest import claimed_ports
 from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of, list_or_empty, namespace_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._survive.application import request_kinds
-from cluster._survive.application.model import Application, Ref, Service, Workload, selects
+from cluster._survive.application.model import PROBES, Application, Ref, Service, Workload, selects
 from cluster._survive.application.routes import Route, Webhook, routes_of, webhooks_of
 from cluster._survive.causes.kinds.kind import Account, Kind, Mistake, Reading
 from cluster._survive.trials import grounds
@@ -21,7 +21,6 @@ _MAKES_NO_PODS = re.compile(
     r"|Entry|Middleware|Authentication|Autoscaler|Template|Profile)$"
 )
 """The endings of custom kinds that only configure something. The operator of any other may make pods and Services."""
-_PROBES = ("startupProbe", "readinessProbe", "livenessProbe")
 
 
 def is_named_port(application: Application, workload: Workload, port: int | str) -> bool:
@@ -109,7 +108,7 @@ class ServiceLeadsNowhere(Kind):
 def _probed_ports(container: Object) -> dict[str, int | str]:
     """Returns the port of each probe that asks the pod itself."""
     found = {}
-    for field in _PROBES:
+    for field in PROBES:
         for kind in ("httpGet", "tcpSocket", "grpc"):
             action = (container.get(field) or {}).get(kind)
             if action and not action.get("host"):
