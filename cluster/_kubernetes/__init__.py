@@ -10,4 +10,5 @@ scheduler       binds pods to nodes
 addons          the objects of cluster DNS and of the ingress controller
 upstream        Kubernetes' own programs and etcd, as hosts of a cluster
 topology        says which component runs on which machine, and with which configuration
+preloading      prepares the components in the process from which many clusters are forked
 """

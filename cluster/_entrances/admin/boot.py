@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import os
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -59,6 +61,7 @@ from cluster._world.proc.programs import check_programs
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.retention import JOURNAL_FILE_BYTES
 from cluster._world.proc.supervisor.registry import ProcConfig
+from cluster._world.proc.supervisor.template import Template
 from cluster._world.proc.world import ProcWorld
 from store.engines import engine
 
@@ -201,11 +204,20 @@ def _is_cluster(where: Path) -> bool:
     return names is not None and (not names or not names.isdisjoint((SPEC, "VERSION", "lock", "data", PKI)))
 
 
+@cache
+def _template() -> Template:
+    template = Template("cluster._kubernetes.preloading:prepare")
+    atexit.register(template.close)
+    return template
+
+
 @contextmanager
-def temporary_processes(where: Path, config: ProcConfig) -> Iterator[ProcWorld]:
-    """Gives an experiment a supervisor without hosts, and removes it with its folder however the experiment ends."""
+def temporary_processes(where: Path, config: ProcConfig, *, is_one_of_many: bool = False) -> Iterator[ProcWorld]:
+    """Gives an experiment a supervisor without hosts, and removes it with its folder however the experiment ends.
+
+    A process that makes many experiments forks their clusters from one template, which lasts as long as it does."""
     try:
-        yield launch(where, config, cores=_cores())
+        yield launch(where, config, cores=_cores(), template=_template() if is_one_of_many else None)
     finally:
         if where.exists():
             down(where, wipe=True)

@@ -254,6 +254,7 @@ async def on_own_processes(
     drive: Drive = Runner.run,
     *,
     images: Path | None = None,
+    is_one_of_many: bool = False,
 ) -> Run:
     """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster. `images` is
     its image store, by default the nearest."""
@@ -271,7 +272,7 @@ async def on_own_processes(
     config = replace(
         boot.proc_config(spec), seed=str(seed), journal=scenario.shape.journal, journal_bytes=LARGE, drifting=drifting
     )
-    with boot.temporary_processes(where, config) as world:
+    with boot.temporary_processes(where, config, is_one_of_many=is_one_of_many) as world:
         try:
             await world.call("leash", end="down")
             folders = boot.scenario_folders(where, world, spec, helm=bool(scenario.shape.charts))

@@ -109,7 +109,7 @@ class WorkerPool:
         try:
             for worker in self._workers:
                 worker.end_input()
-            for worker in (each for each in self._workers if each.chunk):
+            for worker in self._workers:  # an idle one may have processes of its own to end
                 worker.wait(deadline - time.monotonic())
         finally:
             self.close()

@@ -33,11 +33,21 @@ from cluster._experiments.scenario.model import Scenario
 from cluster._survive.trials import serialization
 from cluster._survive.trials.observation import Observation, observe
 
+_IN_TRIAL = threading.Event()
+
 
 def prepare(order: Mapping[str, Any]) -> SeedFunction:
     if order.get("ends_with_input"):
         _end_with_input()
-    return lambda seed, records: (_play(order), ())
+
+    def play(seed: int, records: object) -> tuple[Result, tuple[()]]:
+        _IN_TRIAL.set()
+        try:
+            return _play(order), ()
+        finally:
+            _IN_TRIAL.clear()
+
+    return play
 
 
 def _end_with_input() -> None:
@@ -47,6 +57,7 @@ def _end_with_input() -> None:
         poll = select.poll()
         poll.register(sys.stdin, select.POLLHUP)
         poll.poll()
+        _IN_TRIAL.wait()  # an idle worker ends by itself, after its template
         signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -101,4 +112,4 @@ async def _on_containers(scenario: Scenario, order: Mapping[str, Any]) -> Run:
         return await runs.on_cluster(Path(order["cluster"]), scenario, scenario.seed, environment, ignore_progress)
     with tempfile.TemporaryDirectory(prefix="capstan-") as place:
         arguments = Path(place), scenario, scenario.seed, environment, ignore_progress
-        return await runs.on_own_processes(*arguments, images=Path(order["images"]))
+        return await runs.on_own_processes(*arguments, images=Path(order["images"]), is_one_of_many=True)

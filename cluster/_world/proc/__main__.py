@@ -1,7 +1,7 @@
-"""`python -m cluster._world.proc FD [PRELOAD]`: the first process of a cluster, started by `prefork.PreforkProcess`.
+"""`python -m cluster._world.proc FD [PRELOAD | --template PREPARE]`: the first process of a cluster (`prefork.py`).
 
 It receives its configuration over the socket FD, imports everything, and forks once: the child is the supervisor, this
-process stays as the fork server.
+process stays as the fork server. A template leaves that to a copy of itself, and waits for the next configuration.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from cluster._base.config import parse
 from cluster._base.durable import never_remake
 from cluster._world.proc import child
 from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor import control_server, fork_server, prefork
+from cluster._world.proc.supervisor import control_server, fork_server, prefork, template
 from cluster._world.proc.supervisor.os_process import many_files, set_process_name
 from cluster._world.proc.supervisor.registry import ProcConfig
 from cluster._world.proc.supervisor.supervisor import SupervisorContext
@@ -33,17 +33,17 @@ the default of 700 objects costs time for nothing. A middle generation of 400,00
 
 def main() -> None:
     gc.disable()  # imports leave little garbage, and looking for it took a tenth of the boot
-    for modules in sys.argv[2:]:
-        for module in pkgutil.resolve_name(modules):
-            importlib.import_module(module)
-    directory, data, lock, ready = prefork.wait_for_config(int(sys.argv[1]))
+    fd = int(sys.argv[1])
+    if template.FLAG in sys.argv:
+        pkgutil.resolve_name(sys.argv[3])()
+        directory, config, lock, ready = template.fork_for_each(fd, _receive)
+    else:
+        for modules in sys.argv[2:]:
+            for module in pkgutil.resolve_name(modules):
+                importlib.import_module(module)
+        directory, config, lock, ready = _receive(fd)
     layout = Layout.of(directory)
     never_remake(layout.root)
-    config = parse(ProcConfig, data, place="proc")
-    for module in config.preload:
-        importlib.import_module(module)
-    with suppress(ImportError):  # no wheel for this platform
-        importlib.import_module("uvloop")
     many_files()
     netns_server = 0
     if config.private_network:
@@ -67,6 +67,17 @@ def main() -> None:
         layout, lock, pid, to_supervisor, child.main, config.tracked_volumes, netns_server
     )
     fork_server.ForkServer(context, listener).run()
+
+
+def _receive(fd: int) -> tuple[str, ProcConfig, int, int]:
+    """Waits for a configuration, and imports what it needs."""
+    directory, data, lock, ready = prefork.wait_for_config(fd)
+    config = parse(ProcConfig, data, place="proc")
+    for module in config.preload:
+        importlib.import_module(module)
+    with suppress(ImportError):  # no wheel for this platform
+        importlib.import_module("uvloop")
+    return directory, config, lock, ready
 
 
 def _supervise(context: SupervisorContext, ready: int) -> NoReturn:

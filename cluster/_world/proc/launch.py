@@ -26,6 +26,7 @@ from cluster._world.proc.supervisor.os_process import descendants, is_alive
 from cluster._world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 from cluster._world.proc.supervisor.registry import ProcConfig, default_address, is_free
 from cluster._world.proc.supervisor.strays import end_strays_of_cluster
+from cluster._world.proc.supervisor.template import Template
 from cluster._world.proc.world import ProcWorld
 
 TIMEOUT = 30.0
@@ -33,7 +34,11 @@ TIMEOUT = 30.0
 
 
 def launch(
-    directory: Path | str, config: ProcConfig | Mapping[str, Any] | None = None, *, cores: str = ""
+    directory: Path | str,
+    config: ProcConfig | Mapping[str, Any] | None = None,
+    *,
+    cores: str = "",
+    template: Template | None = None,
 ) -> ProcWorld:
     """Start a tree in `directory` and wait until its supervisor answers. It outlives the calling process.
 
@@ -49,7 +54,7 @@ def launch(
         _check_ports(config)
         end_strays_of_cluster(layout.root)
         layout.prepare()
-        _start(layout, config, lock, cores)
+        _start(layout, config, lock, cores, template)
     finally:
         os.close(lock)
     return ProcWorld(layout.root)
@@ -111,21 +116,30 @@ def _check_ports(config: ProcConfig) -> None:
             )
 
 
-def _start(layout: Layout, config: ProcConfig, lock: int, cores: str) -> None:
+def _start(layout: Layout, config: ProcConfig, lock: int, cores: str, template: Template | None) -> None:
     ready, on_ready = os.pipe()
     log = layout.log("supervisor")
+    process = None
     with open(log, "ab") as out:
         begin = out.tell()
-        prefork = prefork_pool.pop() if prefork_pool else PreforkProcess(cores=cores)
-        prefork.configure(layout.root, asdict(config), (lock, on_ready, out.fileno()))
+        fds = lock, on_ready, out.fileno()
+        if template is not None:
+            template.fork(layout.root, asdict(config), fds, cores)
+        else:
+            prefork = prefork_pool.pop() if prefork_pool else PreforkProcess(cores=cores)
+            prefork.configure(layout.root, asdict(config), fds)
+            process = prefork.process
     os.close(on_ready)
-    process = prefork.process
     with open(ready, "rb") as pipe:
         answer = pipe.read()
     if answer == b"up":
-        process.returncode = 0  # it outlives this process: no warning when this object is deleted
+        if process is not None:
+            process.returncode = 0  # it outlives this process: no warning when this object is deleted
         return
-    process.wait(TIMEOUT)
+    if process is not None:
+        process.wait(TIMEOUT)
+    if template is not None:
+        template.close()
     lines = log.read_bytes()[begin:].decode(errors="replace").strip().splitlines() or ["its log is empty"]
     raise UsageError(f"the cluster's processes did not start: {lines[-1]}", place=str(log), status=1)
 

@@ -25,7 +25,7 @@ def split_rule(rule: PolicyRule) -> Iterator[PolicyRule]:
 
 def uncovered_rules(owned: Sequence[PolicyRule], wanted: Iterable[PolicyRule]) -> list[PolicyRule]:
     """The parts of `wanted` that no rule of `owned` covers."""
-    parts = [part for rule in wanted for part in split_rule(rule)]
+    parts = [part for rule in wanted if rule not in owned for part in split_rule(rule)]
     return [part for part in dict.fromkeys(parts) if not any(_covers(rule, part) for rule in owned)]
 
 

@@ -25,7 +25,7 @@ class PreforkProcess:
     """`preload`: "module:NAME" of a list of modules to import at once. `cores`: the value of CAPSTAN_CORES, if not the
     cores of this process. OSError if no process can be started."""
 
-    def __init__(self, preload: str = "", cores: str = "") -> None:
+    def __init__(self, preload: str = "", cores: str = "", flags: tuple[str, ...] = ()) -> None:
         self._socket, child_end = socket.socketpair()
         root = str(Path(cluster.__file__).absolute().parents[1])
         path = os.pathsep.join(p for p in (root, os.environ.get("PYTHONPATH", "")) if p)
@@ -41,6 +41,7 @@ class PreforkProcess:
                     "cluster._world.proc",
                     str(child_end.fileno()),
                     *([preload] if preload else []),
+                    *flags,
                 ],
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
@@ -51,13 +52,22 @@ class PreforkProcess:
 
     def configure(self, directory: Path, config: Mapping[str, Any], fds: tuple[int, int, int]) -> None:
         """`fds`: the folder's lock, the writing end of the pipe for the report, the log."""
+        with self._socket:
+            self.send(directory, config, fds)
+
+    def send(self, directory: Path, config: Mapping[str, Any], fds: tuple[int, int, int]) -> None:
         data = encode_frame(json.dumps([str(directory), config]).encode())
-        with self._socket as sock:
-            try:
-                sent = socket.send_fds(sock, [data], list(fds))
-                sock.sendall(data[sent:])
-            except BrokenPipeError:
-                return  # it has ended already: the caller reads nothing from the pipe
+        try:
+            sent = socket.send_fds(self._socket, [data], list(fds))
+            self._socket.sendall(data[sent:])
+        except BrokenPipeError:
+            return  # it has ended already: the caller reads nothing from the pipe
+
+    def dismiss(self) -> None:
+        """Tells it that no further configuration comes, and waits for its end."""
+        with self._socket:
+            self._socket.shutdown(socket.SHUT_WR)  # a child of this process may have the socket too
+        self.process.wait()
 
     def close(self) -> None:
         """End it, if it was not needed."""
