@@ -1,4 +1,4 @@
-"""How long from `up` to all nodes Ready, 3 masters and 3 workers, and how much memory it takes."""
+"""How long from `up` to all nodes Ready, 3 masters and 3 workers, its memory, and what it costs while it is idle."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ import sys
 import time
 from pathlib import Path
 
+from bench._harness import idle_cost
 from bench.rows import Options, Row, row
 
 LAUNCH = Path(__file__).resolve().parents[1] / "launch.py"
 NAME = "bench-boot"
+_IDLE_SECONDS = 15.0
 
 
 def launch(*words: str) -> str:
@@ -30,7 +32,7 @@ def memory(pids: list[int]) -> float:
 
 
 def run(options: Options) -> list[Row]:
-    whole, ready, started, used = [], [], [], []
+    whole, ready, started, used, idle = [], [], [], [], []
     subprocess.run([sys.executable, str(LAUNCH), "down", "--wipe", "--cluster", NAME], check=False, capture_output=True)
     for _ in range(options.times(5)):
         began = time.monotonic()
@@ -40,6 +42,7 @@ def run(options: Options) -> list[Row]:
         started.append(report["started_seconds"])
         hosts = json.loads(launch("status", "-o", "json"))["hosts"]
         used.append(memory([h["pid"] for h in hosts]))
+        idle.append(idle_cost.measure(hosts[0]["pid"], options.seconds or _IDLE_SECONDS))
         launch("down", "--wipe")
     return [
         row("boot", "up to all nodes Ready", whole, "s"),
@@ -57,4 +60,6 @@ def run(options: Options) -> list[Row]:
             "s",
         ),
         row("boot", "memory of all processes", used, "MB"),
+        row("boot", "idle: CPU", [each.percent_of_core for each in idle], "% of a core"),
+        row("boot", "idle: written", [each.megabytes_a_minute for each in idle], "MB per minute"),
     ]

@@ -51,6 +51,7 @@ GROUND = (
     "cluster._base.state_search",
     "cluster._world.member_host",
     "cluster._base.backoff",
+    "cluster._base.ticks",
     "cluster._base.protobuf",
     "cluster._base.http2",
     "cluster._base.errors",
@@ -143,6 +144,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.state_folder": ("cluster._base.durable", "cluster._base.errors", "cluster._base.state_search"),
     "cluster._base.state_search": (),
     "cluster._base.backoff": (),
+    "cluster._base.ticks": (),
     "cluster._base.protobuf": (),
     "cluster._base.http2": (),
     "cluster._base.compiled": (),
@@ -167,6 +169,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._world.rpc": ("cluster._world.rpc_batching", "cluster._world.stream", *GROUND),
     "cluster._world.rpc_batching": GROUND,
     "cluster._world.stream": GROUND,
+    "cluster._kubernetes.preloading": ("cluster._kubernetes.topology", *API, *GROUND),
     "cluster._kubernetes.topology": (
         "cluster._base.cluster_names",
         "cluster._base.addresses",
@@ -548,6 +551,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/upstream": "hosts",
     "cluster/_kubernetes/addons": "install",
     "cluster/_kubernetes/apiserver": (
+        "bookmarks "
         "deadlines bootstrap bus call component endpoint_reconciler fault_injection offload pipeline rotation turnstile"
     ),
     "cluster/_kubernetes/apiserver/admission": "controller quota_accessor",

@@ -69,6 +69,8 @@ PARTS = {
         (
             Figure("`up` until 3 masters and 3 workers are Ready", "up to all nodes Ready", headline=True),
             Figure("Memory of that cluster's 19 processes", "memory of all processes"),
+            Figure("CPU of that cluster while it is idle", "idle: CPU"),
+            Figure("What it writes to disk meanwhile", "idle: written"),
         ),
     ),
     "commands": Part(

@@ -185,6 +185,19 @@ class Timing:
     """The default of the store's option `retransmit`. That of the profile `kubernetes` is Linux's timeout in a local
     network, which is TCP_RTO_MIN and one tick of its clock."""
 
+    leader_renew: float = 0.0
+    """If this is longer than `leader_retry`, a leader whose renewals succeed makes them only this often, and a standby
+    looks less often too (rule 7 in cluster/_kubernetes/client/election.py)."""
+    idle_bookmark: float = 0.0
+    """While only Leases change, the watches of components get a bookmark only this often."""
+    idle_store_probe: float = 0.0
+    """While its member of the store delivers changes, an apiserver asks for that member's state only this often."""
+
+    @property
+    def is_aligned(self) -> bool:
+        """Whether heartbeats come at the ticks of the leaders' renewals (cluster/_base/ticks.py)."""
+        return self.leader_renew > 0
+
     def scaled(self, factor: float) -> Timing:
         """All intervals divided by `factor`, but not below what the machine's own speed allows."""
         floor = {
@@ -205,6 +218,18 @@ class Timing:
         values = {f.name: max(getattr(self, f.name) / factor, floor.get(f.name, 0.0)) for f in dataclasses.fields(self)}
         return Timing(**values)
 
+    def for_processes(self, workers: int) -> Timing:
+        """Returns a timing that reacts to faults as soon, and costs a real machine less while nothing happens.
+        Kubernetes' own intervals cost little, and stay as they are. So do those of a large cluster."""
+        if self.leader_lease >= Timing().leader_lease or workers > _SMALL_CLUSTER:
+            return self
+        return dataclasses.replace(
+            self,
+            leader_renew=self.leader_lease / 3,
+            idle_bookmark=10 * self.bookmark,
+            idle_store_probe=10 * self.raft_election,
+        )
+
     def federated(self, masters: int) -> Timing:
         """Returns the timing of a cluster in a federation. Renewals of leaders' Leases are most of an idle cluster's
         work, and with one master no standby waits for them. So they are five times rarer, down to Kubernetes' rate."""
@@ -216,6 +241,8 @@ class Timing:
 
 
 _FAST = 20
+_SMALL_CLUSTER = 10
+"""The heartbeats of more workers than this would queue up if they came together."""
 _KUBERNETES = Timing(
     node_monitor_grace=50.0,
     pleg_relist=1.0,

@@ -257,6 +257,9 @@ class Host:
     """Returns whether a control run has switched off the mechanism of this name. That happens while the component
     runs, so it has to ask at each use."""
     routine: Routine = ALL_ROUTINE
+    has_faults: Callable[[], bool] = bool
+    """Returns whether any rule of a fault is in force among real processes. A component may ask only in order to stop
+    saving messages, so that the fault meets the same ones as in the simulator."""
 
 
 Component = Callable[[Host], Awaitable[None]]

@@ -115,7 +115,8 @@ class BatchedResponder(Responder):
 
 
 class Rpc:
-    def __init__(self, host: Host, *, keepalive: float = 2.0) -> None:
+    def __init__(self, host: Host, *, keepalive: float = 2.0, is_aligned: bool = False) -> None:
+        """`is_aligned`: its pings come at the ticks of cluster/_base/ticks.py."""
         self.host = host
         self.keepalive = keepalive
         self._pending: dict[int, tuple[asyncio.Future[Any], Address]] = {}
@@ -125,7 +126,7 @@ class Rpc:
         self._batching = BatchingClient(host)
         self._patterns: list[tuple[str, FastHandler]] = []
         self._openers: dict[tuple[Address, int, int], Sender] = {}
-        self._streams = StreamMultiplexer(host, keepalive)
+        self._streams = StreamMultiplexer(host, keepalive, is_aligned=is_aligned)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._serial = host.boot << 32
         self._servings = 0
@@ -179,6 +180,17 @@ class Rpc:
             self._spawn(self._keep_alive(key, sender, task))
 
         self.serve_fast(pattern, start)
+
+    def send_keepalives(self, kind: str, is_for: Callable[[Address], bool]) -> None:
+        """Sends each of these hosts one message of `kind` that keeps all its streams alive."""
+        now = asyncio.get_running_loop().time()
+        places: dict[Address, list[tuple[int, int]]] = {}
+        for sender in self._openers.values():
+            if is_for(sender.to):
+                sender.last_sent = now
+                places.setdefault(sender.to, []).append((sender.id, sender.seq))
+        for to, own in places.items():
+            self.host.bus.send(to, kind + ITEMS, (own,), corr=own[0][0])
 
     def _new_sender(self, to: Address, kind: str, stream_id: int) -> Sender:
         self._servings += 1

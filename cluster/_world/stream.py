@@ -17,6 +17,7 @@ from math import inf
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._base.ticks import until_tick
 from cluster._world.host import Address, Host, Refusal
 
 ITEM, PING, CLOSE = ".item", "stream.ping", "stream.close"
@@ -112,6 +113,7 @@ class StreamMultiplexer:
     readers: dict[int, Stream] = field(default_factory=dict)
     pinged: set[Address] = field(default_factory=set)
     """Servers that get one message each keep-alive, with the ids of their streams that are still read."""
+    is_aligned: bool = False
 
     def add(self, stream: Stream) -> None:
         self.readers[stream.id] = stream
@@ -120,7 +122,8 @@ class StreamMultiplexer:
             self._ping_later(stream.dst)
 
     def _ping_later(self, server: Address) -> None:
-        self.host.routine.with_peer(server).call_later(self.keepalive, partial(self._ping, server))
+        pause = until_tick(asyncio.get_running_loop().time(), self.keepalive) if self.is_aligned else self.keepalive
+        self.host.routine.with_peer(server).call_later(pause, partial(self._ping, server))
 
     def _ping(self, server: Address) -> None:
         now = asyncio.get_running_loop().time()
@@ -141,14 +144,14 @@ class StreamMultiplexer:
                 stream.server_ended()
 
     def deliver_shared(self, body: Any, boot: int) -> None:
-        """One item for several streams, whose readers must not change it; or an item of its own for each."""
-        if type(body) is not list or len(body) != 2 or type(body[0]) is not list:
+        """One item for several streams, whose readers must not change it; an item for each; or a keep-alive."""
+        if type(body) is not list or len(body) not in (1, 2) or type(body[0]) is not list:
             return
         for place in body[0]:
             if type(place) is list and len(place) in (2, 3) and type(place[0]) is int:
                 reader = self.readers.get(place[0])
                 if reader is not None:
-                    reader.deliver(place[1:] if len(place) == 3 else [place[1], body[1]], boot)
+                    reader.deliver(place[1:] if len(place) == 3 else [place[1], *body[1:]], boot)
 
 
 class Stream:

@@ -44,7 +44,7 @@ _PACK_SHARER = PartSharer()
 
 async def run(host: Host, config: Config) -> None:
     """Runs for ever. The node is registered only once the runtime answers."""
-    rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
+    rpc = Rpc(host, keepalive=config.timing.watch_keepalive, is_aligned=config.timing.is_aligned)
     client = Client(rpc, config.apiservers, timeout=config.timing.request_timeout, user=f"system:node:{config.node}")
     client.event_delay = config.report_delay
     runtime = _runtime(host, config)

@@ -9,6 +9,7 @@ from random import Random
 from cluster._base.backoff import Backoff
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
+from cluster._base.ticks import until_tick
 from cluster._kubernetes.client.client import Client
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.nodestatus import LEASE_NAMESPACE, lease
@@ -26,9 +27,11 @@ def heartbeat_backoff(timing: Timing) -> Backoff:
     return Backoff(RETRY * share, _LONGEST_RETRY * share)
 
 
-async def sleep_between_heartbeats(period: float, rng: Random) -> None:
-    """The period counts from the end of a heartbeat. It varies a little, so that the nodes drift apart."""
-    await asyncio.sleep(period * (1 + _JITTER * rng.random()))
+async def sleep_between_heartbeats(period: float, rng: Random, is_aligned: bool = False) -> None:
+    """The period counts from the end of a heartbeat. It varies a little, so that the nodes drift apart.
+    Aligned heartbeats come at the period's ticks instead."""
+    now = asyncio.get_running_loop().time()
+    await asyncio.sleep(until_tick(now, period) if is_aligned else period * (1 + _JITTER * rng.random()))
 
 
 class NodeLease:
@@ -41,9 +44,10 @@ class NodeLease:
         self._has_failed = False
 
     async def run(self) -> None:
+        timing = self._context.config.timing
         while True:
             await self._sync()
-            await sleep_between_heartbeats(self._context.config.timing.node_lease_renew, self._context.host.rng)
+            await sleep_between_heartbeats(timing.node_lease_renew, self._context.host.rng, timing.is_aligned)
 
     async def _sync(self) -> None:
         if await self._renew():

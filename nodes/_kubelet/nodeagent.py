@@ -54,8 +54,9 @@ class NodeAgent:
         async with asyncio.TaskGroup() as group:
             group.create_task(NodeLease(self._context, self._client, self.wait_registered).run())
             await self._register()
+            timing = self._context.config.timing
             while True:
-                await sleep_between_heartbeats(self._context.config.timing.node_status_update, self._context.host.rng)
+                await sleep_between_heartbeats(timing.node_status_update, self._context.host.rng, timing.is_aligned)
                 with suppress(StatusError):  # the next interval tries again
                     await self._sync_status()
 

@@ -63,7 +63,7 @@ async def run(host: Host, config: Config) -> None:
 
 
 async def serve(host: Host, config: Config, new_proxy: Callable[[Rpc], Proxy]) -> None:
-    rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
+    rpc = Rpc(host, keepalive=config.timing.watch_keepalive, is_aligned=config.timing.is_aligned)
     client = Client(
         rpc,
         config.apiservers,

@@ -83,7 +83,7 @@ def test_write_replaces_the_figures_of_both_pages_and_nothing_else(tmp_path, mon
 @pytest.mark.proc
 def test_a_part_is_measured_by_the_real_command(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    rows = table.measure("boot", "--rounds 1")
+    rows = table.measure("boot", "--rounds 1 --seconds 0.5")
     assert table.gaps({"boot": rows}) == []
     assert all(math.isfinite(row.value) for row in rows.values()), rows
     with pytest.raises(UsageError, match="no part 'nothing'"):

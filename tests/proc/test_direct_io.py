@@ -12,7 +12,7 @@ from random import Random
 import pytest
 
 from cluster._world.proc.disk import disk as disk_module
-from cluster._world.proc.disk.direct_io import BLOCK, MOST, DirectFile
+from cluster._world.proc.disk.direct_io import BLOCK, MOST, SECTOR, DirectFile
 from cluster._world.proc.disk.disk import ProcDisk
 
 ROOM = 1 << 20
@@ -110,6 +110,28 @@ def test_an_unsupported_alignment_does_not_fail_the_file(tmp_path: Path, monkeyp
         disk.close()
 
     asyncio.run(body())
+
+
+@pytest.mark.parametrize("unit", [SECTOR, BLOCK])
+def test_a_rare_write_is_as_small_as_the_device_allows(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, unit: int
+) -> None:
+    sizes = []
+
+    def write(fd: int, buffers: tuple[memoryview], offset: int) -> int:
+        if len(buffers[0]) % unit or offset % unit:
+            raise OSError(errno.EINVAL, "alignment")
+        sizes.append(len(buffers[0]))
+        return os.pwrite(fd, buffers[0], offset)
+
+    monkeypatch.setattr(os, "pwritev", write)
+    log = tmp_path / "log"
+    log.write_bytes((b"h" * 600).ljust(BLOCK, b"\0"))
+    direct = DirectFile(os.open(log, os.O_RDWR))
+    direct.write(600, b"body", direct.fd)
+    direct.close()
+    assert sizes == [unit]
+    assert log.read_bytes() == (b"h" * 600 + b"body").ljust(BLOCK, b"\0")
 
 
 def test_an_error_fails_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,6 +11,7 @@ import stat
 import subprocess
 import sys
 import time
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
@@ -19,8 +20,10 @@ from cluster._base.errors import UsageError
 from cluster._world.interface import Spec, eventually
 from cluster._world.proc.launch import down, launch
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.process_table import root_processes
 from cluster._world.proc.supervisor.control_protocol import FrameReader, call_blocking, encode_frame
-from cluster._world.proc.supervisor.os_process import is_alive
+from cluster._world.proc.supervisor.os_process import is_alive, parent_of
+from cluster._world.proc.supervisor.template import Template
 from cluster._world.proc.world import ProcWorld
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, play, survivors, tree
@@ -147,6 +150,24 @@ def test_the_reason_of_a_failed_start(tmp_path: Path) -> None:
     assert not Layout.of(tmp_path).is_up()
     with pytest.raises(UsageError, match="unknown key 'nonsense'"):
         launch(tmp_path, {"nonsense": 1})
+
+
+def test_clusters_share_a_template_and_outlive_it(tmp_path: Path) -> None:
+    with ExitStack() as stack:
+        template = stack.enter_context(closing(Template("cluster._kubernetes.preloading:prepare")))
+        with pytest.raises(UsageError, match="no_such_module"):
+            launch(tmp_path / "broken", {"preload": ["no_such_module"]}, template=template)
+        first, second = tmp_path / "first", tmp_path / "second"
+        for folder in (first, second):
+            launch(folder, {"subnet": SUBNET}, template=template)
+            stack.callback(down, folder, wipe=True)
+        roots = {root.pid for root in root_processes(first) + root_processes(second)}
+        [parent] = set(map(parent_of, roots)) - roots
+        down(first)
+        assert not Layout.of(first).is_up()
+        template.close()
+        assert not is_alive(parent)
+        assert is_alive(container(second))
 
 
 def test_the_sockets_of_a_folder_with_a_long_path(tmp_path: Path) -> None:

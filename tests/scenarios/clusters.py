@@ -12,7 +12,7 @@ from typing import Any
 
 import yaml
 
-from cluster._base.config import PROFILES, ClusterSpec
+from cluster._base.config import PROFILES, ClusterSpec, Timing
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.kubernetes.daemonsets import find_duplicate_daemon_pods
 from cluster._experiments.checkers.kubernetes.scheduling import find_rebound_pods
@@ -240,7 +240,11 @@ def run_scenario(scenario: Scenario, seed: int = 0, profile: str = "fast", **sha
 
 def run_steady(scenario: Scenario, seed: int = 0, **shape: Any) -> None:
     """Like `run_scenario`, but cheaper, for a scenario that leaves the leaders alone: see `STEADY`."""
-    _run(scenario, seed, ClusterSpec(profile="fast", timing=STEADY, runtime="simulated", **shape))
+    run_with_timing(scenario, STEADY, seed, **shape)
+
+
+def run_with_timing(scenario: Scenario, timing: Timing, seed: int = 0, **shape: Any) -> None:
+    _run(scenario, seed, ClusterSpec(profile="fast", timing=timing, runtime="simulated", **shape))
 
 
 def _run(scenario: Scenario, seed: int, spec: ClusterSpec) -> None:

@@ -117,7 +117,8 @@ def plan_from_flags(where: Path, given: Mapping[str, Any]) -> Boot:
         notice(f"warning: ended the processes of an earlier cluster {where.name!r}, whose folder was deleted")
     if (where / SPEC).exists() or (has_run(where) and not _replace_lost_spec(where, given)):
         startup.report(check_spec(where))
-    return Boot(options.make_spec(where, **options.with_saved_flags(where, flags, list(given))), policy, *rest[1:])
+    spec = options.make_spec(where, **options.with_saved_flags(where, flags, list(given)))
+    return Boot(replace(spec, timing=spec.timing.for_processes(spec.workers)), policy, *rest[1:])
 
 
 def _replace_lost_spec(where: Path, given: Mapping[str, Any]) -> bool:

@@ -43,7 +43,7 @@ _WITHOUT_PARTS = ("boot", "commands", "failover", "links", "traffic", "dns", "me
 _USED_BY = {
     "rounds": tuple(name for name in NAMES if name not in ("memory", "soak", "idle", "day")),
     "clients": ("store",),
-    "seconds": ("traffic", "volumes", "store", "api", "dns", "ui", "hunt"),
+    "seconds": ("boot", "traffic", "volumes", "store", "api", "dns", "ui", "hunt"),
     "minutes": ("soak", "idle", "day"),
 }
 
@@ -70,7 +70,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
     "--seconds",
     type=click.FloatRange(min=0.05),
     default=None,
-    help="traffic, volumes, store, api, dns, ui: length of one measurement. hunt: CPU for one bug.",
+    help="boot, traffic, volumes, store, api, dns, ui: length of one measurement. hunt: CPU for one bug.",
 )
 @click.option(
     "--minutes",

@@ -90,6 +90,8 @@ class RunEnvironment:
     """The run's folder, if the cluster is the run's own and consists of processes."""
     tap: Callable[[Record, bytes], None] | None = None
     """Gets the record and the packed body of each simulated message."""
+    has_timing_of_up: bool = False
+    """Whether the cluster saves idle work as one of `up` does. Otherwise both worlds have the very same intervals."""
 
 
 SIM = RunEnvironment()
@@ -104,6 +106,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
         remedy = f"one of {', '.join(PROFILES)}"
         raise UsageError(f"unknown profile {shape.profile!r}", place=scenario.place, remedy=remedy)
     pack = default_pack(shape.workers) if shape.pack is None else shape.pack
+    timing = PROFILES[shape.profile]
     try:
         return ClusterSpec(
             masters=shape.masters,
@@ -112,7 +115,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             profile=shape.profile,
             runtime=environment.runtime if environment.folders is not None and not pack else "simulated",
             pack=pack,
-            timing=PROFILES[shape.profile],
+            timing=timing.for_processes(shape.workers) if environment.has_timing_of_up else timing,
             zones=shape.zones,
             subnet=environment.subnet,
             dns=environment.dns or "dns" in shape.addons,

@@ -20,6 +20,7 @@ from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.audit.log import AuditLog
 from cluster._kubernetes.apiserver.audit.policy import parse_policy
+from cluster._kubernetes.apiserver.bookmarks import send_bookmarks
 from cluster._kubernetes.apiserver.bootstrap import bootstrap
 from cluster._kubernetes.apiserver.bus import BusHandlers, http_verb
 from cluster._kubernetes.apiserver.call import Call, VerbHandler
@@ -63,7 +64,6 @@ __all__ = ["Apiserver", "Config", "HttpsConfig", "run"]
 
 EXPIRY_SLICE = 1000
 """Events that are looked at before requests get their turn."""
-_HEARTBEAT_KINDS = frozenset(("Lease", "Node"))
 
 
 async def run(host: Host, config: Config) -> None:
@@ -77,7 +77,7 @@ class Apiserver:
         timing = config.timing
         self.config = config
         self.host = host
-        self.rpc = Rpc(host, keepalive=timing.watch_keepalive)
+        self.rpc = Rpc(host, keepalive=timing.watch_keepalive, is_aligned=timing.is_aligned)
         backend = engine(config.engine, config.etcd)
         store = backend.client(self.rpc, config.store, config.prefer or None, timing.request_timeout)
         self._maintain_store = partial(backend.maintain, store)
@@ -162,7 +162,7 @@ class Apiserver:
                 self._monitor.follow_membership(),
                 self.rotation.run(),
                 self._start(),
-                self._bookmarks(),
+                send_bookmarks(self.rpc, self.cache, self.broadcaster, self.config.timing),
                 self._expire_events(),
                 self._maintain_store(),
                 self.crd_controller.run(self.broadcaster),
@@ -279,14 +279,6 @@ class Apiserver:
         return handlers
 
     # ── by the clock ─────────────────────────────────────────────────────────────────────────────────────────
-
-    async def _bookmarks(self) -> None:
-        """Some controllers wait for a bookmark after a change of another kind, but none does after a heartbeat."""
-        timer = self.host.routine.on_machine()
-        while True:
-            await asyncio.sleep(self.config.timing.bookmark)
-            if not timer.is_skipping() or self.broadcaster.changed_kinds - _HEARTBEAT_KINDS:
-                self.broadcaster.bookmark(self.cache.revision)
 
     async def _expire_events(self) -> None:
         """Every apiserver does it; a deletion that another has done already is none."""

@@ -13,6 +13,7 @@ from math import ceil
 from typing import cast
 
 from cluster._base.errors import StatusError
+from cluster._base.ticks import until_tick
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import Object, key_of
 from cluster._kubernetes.apiserver.arguments import Arguments
@@ -45,7 +46,8 @@ class EndpointReconciler:
         """Runs for ever."""
         loop = asyncio.get_running_loop()
         while True:
-            due = loop.time() + self._period
+            now = loop.time()
+            due = now + (until_tick(now, self._period) if self._connection.timing.is_aligned else self._period)
             with suppress(StatusError):  # the next round tries again
                 await self._reconcile()
             await asyncio.sleep(due - loop.time())

@@ -68,10 +68,16 @@ class Balancer:
         with closing(listener):
             async with asyncio.TaskGroup() as group:
                 for server in self._servers:
-                    probe = HealthProbe(server, tls, self._config.silence, self._on_state_change)
+                    probe = HealthProbe(server, tls, self._config.silence, self._on_state_change, self._is_in_use)
                     group.create_task(probe.run(self._is_reachable))
 
     # ── servers ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _is_in_use(self, server: Backend) -> bool:
+        """Returns whether the server has connections, or may get the next one."""
+        if self._host.has_faults() or any(each.state != "ready" for each in self._servers):
+            return True
+        return server is self._current or bool(self._connections[server])
 
     def _on_state_change(self, server: Backend) -> None:
         self._host.note("balance", {"machine": server.endpoint.machine, "state": server.state})

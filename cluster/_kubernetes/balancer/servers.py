@@ -14,8 +14,12 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Literal
 
+from cluster._base.ticks import until_tick
+
 PROBE_INTERVAL = 0.25
 """Seconds between two probes."""
+SPARE_INTERVAL = 1.0
+"""The same for a ready server on which no client depends."""
 RETRY_INTERVAL = 0.1
 """Seconds until a server that is down is probed again."""
 
@@ -49,8 +53,14 @@ class HealthProbe:
     """Keeps the state of one server; calls `changed(server)` whenever it changes."""
 
     def __init__(
-        self, server: Backend, tls: ssl.SSLContext | None, silence: float, changed: Callable[[Backend], None]
+        self,
+        server: Backend,
+        tls: ssl.SSLContext | None,
+        silence: float,
+        changed: Callable[[Backend], None],
+        is_in_use: Callable[[Backend], bool] = lambda server: True,
     ) -> None:
+        self._is_in_use = is_in_use
         self._server = server
         self._tls = tls
         self._timeout = silence
@@ -83,8 +93,10 @@ class HealthProbe:
                 writer.write(self._request)
                 status = await _read_status(reader)
             self._set_state("ready" if status == 200 else "alive")
+            is_spare = status == 200 and not self._is_in_use(self._server)
+            interval = SPARE_INTERVAL if is_spare else PROBE_INTERVAL
             with suppress(TimeoutError):
-                async with asyncio.timeout(PROBE_INTERVAL):
+                async with asyncio.timeout(until_tick(asyncio.get_running_loop().time(), interval)):
                     await reader.readexactly(1)  # no data is due; the end of the connection raises
                 raise ValueError("the server sent data without a request")
 

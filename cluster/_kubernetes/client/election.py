@@ -15,6 +15,9 @@
     Rule 6: a component that starts, or has lost its Lease, is a new candidate with a new identity, since Kubernetes'
             programs exit at that loss. It waits for its own former Lease as for any other. Its work keeps no memory
             and no timer from one leadership to the next.
+    Rule 7: with `leader_renew`, renewals that succeed come at the ticks of that longer period, and last nearly as long
+            as the Lease. A standby then reads rarely and from its apiserver's cache, but from the store just after the
+            Lease has run out. Its takeover so comes as soon as otherwise, and as long after the leader has stopped.
 
 As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
 """
@@ -29,6 +32,7 @@ from typing import Any
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
+from cluster._base.ticks import until_tick
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.meta import Object, micro_timestamp, new_uid, revision_of
 from cluster._kubernetes.client.client import Client
@@ -89,9 +93,12 @@ class Candidate:
 
     def may_take(self, now: float) -> bool:
         """Whether the Lease is free, our own, or has not been renewed in time."""
+        return self.holder in ("", self.identity) or now >= self.expires_at()
+
+    def expires_at(self) -> float:
         written = (self.observed["spec"].get("leaseDurationSeconds") or 0) if self.observed else 0
         duration = written if written > math.ceil(self.lease_duration) else self.lease_duration
-        return self.holder in ("", self.identity) or now >= self.observed_at + duration
+        return self.observed_at + duration
 
     def next_lease(self, name: str, wall: float, stretch: float = 1.0) -> Object:
         """The Lease that takes or renews leadership; `wall`: seconds since 1970."""
@@ -204,6 +211,8 @@ class Elector:
     def _new_candidate(self, identity: str) -> Candidate:
         timing = self._timing
         leads_for = min(timing.leader_retry + timing.leader_renew_deadline, timing.leader_lease)
+        if timing.leader_renew > timing.leader_retry:
+            leads_for = timing.leader_lease - timing.leader_retry / 2
         return Candidate(identity, timing.leader_lease, leads_for)
 
     def _fence(self) -> str:
@@ -238,7 +247,23 @@ class Elector:
             if self.candidate.holder != seen:
                 seen = self.candidate.holder
                 self._note("standby")
-            await asyncio.sleep(self._timing.leader_retry * (1 + JITTER_FACTOR * self._host.rng.random()))
+            await asyncio.sleep(self._standby_pause())
+
+    def _reads_rarely(self, now: float) -> bool:
+        """Returns whether this is a standby of rule 7 whose leader has renewed in time."""
+        candidate = self.candidate
+        is_held = candidate.holder not in ("", candidate.identity) and now < candidate.expires_at()
+        return is_held and self._timing.leader_renew > self._timing.leader_retry
+
+    def _standby_pause(self) -> float:
+        retry, now = self._timing.leader_retry, asyncio.get_running_loop().time()
+        left = self.candidate.expires_at() - now
+        if not self._reads_rarely(now):
+            return retry * (1 + JITTER_FACTOR * self._host.rng.random())
+        # It reads just after every second renewal, and so sees the last one at most one renewal late.
+        lag = retry / 2
+        pause = until_tick(now - lag, 2 * self._timing.leader_renew)
+        return pause if pause < left else left + lag
 
     def _announce(self) -> None:
         lease, message = self.candidate.observed or {}, f"{self.candidate.identity} became leader"
@@ -282,9 +307,15 @@ class Elector:
                     await asyncio.sleep(due - loop.time())
                     due = loop.time() + period  # the time that a failed attempt took counts as waiting
                     if await self._try_acquire_or_renew():
-                        due = loop.time() + period
+                        due = self._next_renewal(loop.time())
             except TimeoutError:
                 return
+
+    def _next_renewal(self, now: float) -> float:
+        timing, sent = self._timing, self.candidate.leading_since
+        if timing.leader_renew <= timing.leader_retry or sent is None:
+            return now + timing.leader_retry
+        return sent + until_tick(sent, timing.leader_renew)
 
     async def _try_acquire_or_renew(self) -> bool:
         """One attempt to take or renew the Lease; False if another candidate holds it, or the request failed."""
@@ -320,6 +351,9 @@ class Elector:
 
     async def _read(self) -> Object | None:
         try:
+            if self._reads_rarely(asyncio.get_running_loop().time()) and not self._host.has_faults():
+                seen = str(revision_of(self.candidate.observed or {}))
+                return await self._client.get("Lease", self._name, NAMESPACE, resource_version=seen)
             return await self._client.get("Lease", self._name, NAMESPACE)
         except StatusError as error:
             if error.reason == "NotFound":

@@ -130,7 +130,8 @@ async def run(host: Host, config: Config) -> None:
 
 async def serve(host: Host, config: Config, chosen: Sequence[Controller], new_elector: Callable[..., Elector]) -> None:
     timing = config.timing
-    client = Client(Rpc(host, keepalive=timing.watch_keepalive), config.apiservers, timeout=timing.request_timeout)
+    rpc = Rpc(host, keepalive=timing.watch_keepalive, is_aligned=timing.is_aligned)
+    client = Client(rpc, config.apiservers, timeout=timing.request_timeout)
     informers = InformerSet(client, timing)
     controllers = (*chosen, *pki_controllers(config.identity))
     runners = [Runner(host, timing, client, informers, controller) for controller in controllers]

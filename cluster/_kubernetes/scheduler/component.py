@@ -94,7 +94,7 @@ async def run(host: Host, config: Config) -> None:
 
 async def serve(host: Host, config: Config, new_session: Callable[..., LeaderSession]) -> None:
     client = Client(
-        Rpc(host, keepalive=config.timing.watch_keepalive),
+        Rpc(host, keepalive=config.timing.watch_keepalive, is_aligned=config.timing.is_aligned),
         config.apiservers,
         timeout=config.timing.request_timeout,
         user="system:kube-scheduler",

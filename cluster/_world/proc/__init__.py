@@ -10,6 +10,8 @@
 If the fork server or the supervisor ends, by whatever signal, all other processes end too: the kernel kills them by
 PDEATHSIG, and each of the two kills what is left when their common socket closes.
 
+A worker that makes many runs forks each fork server from one template (`supervisor/template.py`).
+
 `launch.py` starts and ends a cluster, `world.py` is the interface to one that runs. `layout.py` names its files.
 `supervisor/` has the fork server, the supervisor and the containers, `transport/` the bus, `disk/` the disks.
 """

@@ -23,6 +23,8 @@ from cluster._world.reasons import REASONS
 LEVELS = ("off", "events", "messages")
 GATHER = 0.002
 """Seconds for which records are collected before they are written: what a SIGKILL may lose."""
+_IDLE_PAUSE, _BURST = 0.005, 20
+"""A process counts as idle while its writes are on average this many seconds apart, with so many in a row."""
 MAX_BYTES = 64 * 1024 * 1024
 """Of one file. Then it is renamed to NAME.BOOT.old, which replaces the one before, and a new one begins."""
 RETRY = 1.0
@@ -77,6 +79,7 @@ class Journal:
         self._reason_places: list[int] = []
         self._parts = 0
         self._retry_at = 0.0
+        self._busy_until = 0.0
         self._size = 0
         self._fd = -1
         self._records: list[Record] = []
@@ -84,7 +87,7 @@ class Journal:
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def attach(self, loop: asyncio.AbstractEventLoop) -> None:
-        """From now on records are written after GATHER seconds; until then they wait for `flush`."""
+        """From now on records are written within GATHER seconds; until then they wait for `flush`."""
         self._loop = loop
         if self._records:
             self.flush()
@@ -93,7 +96,16 @@ class Journal:
         records = self._records
         records.append(record)
         if len(records) == 1 and self._loop is not None:
-            self._loop.call_later(self.gather, self.flush)
+            self._flush_later(self._loop)
+
+    def _flush_later(self, loop: asyncio.AbstractEventLoop) -> None:
+        """An idle process writes before it sleeps, since waking up again costs more than a further write."""
+        now = loop.time()
+        if self._busy_until > now + _BURST * _IDLE_PAUSE or self.gather > GATHER:
+            loop.call_later(self.gather, self.flush)
+        else:
+            self._busy_until = max(now, self._busy_until) + _IDLE_PAUSE
+            loop.call_soon(self.flush)
 
     def note(self, head: tuple[float, int, str, int], event: str, data: Mapping[str, Any]) -> None:
         """`head`: time, Lamport time, host, boot."""

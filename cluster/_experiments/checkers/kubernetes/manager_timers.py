@@ -72,7 +72,8 @@ class ManagerTimers:
 
 def manager_outages(run: Run) -> list[Window]:
     """Returns the times in which a fault has kept all managers from renewing their Lease, as in a failover."""
-    lease, period = f"kube-system/{LEASES[_MANAGER]}", timing_of(run).leader_retry
+    timing = timing_of(run)
+    lease, period = f"kube-system/{LEASES[_MANAGER]}", max(timing.leader_retry, timing.leader_renew)
     renewals = [event.time for event in observer_events(run, "Lease") if key_of(event.object) == lease]
     silences = [
         (since, until) for since, until in pairwise([*renewals, run.meta.seconds]) if until > since + 2 * period

@@ -27,3 +27,9 @@ def user_of_host(name: str) -> UserInfo:
         if component in _COMPONENTS:
             return _COMPONENTS[component]
     return ADMIN
+
+
+def is_component(name: str) -> bool:
+    """Returns whether the host is a kubelet, a proxy, a scheduler or a controller manager."""
+    user = user_of_host(name)
+    return user is not ADMIN and user is not APISERVER

@@ -165,6 +165,13 @@ class WatchBroadcaster:
         for kind, watchers in self._kinds.items():
             _bookmark(kind, (watcher for watcher in watchers.all() if watcher.user == user), revision)
 
+    def bookmark_all_but(self, is_spared: Callable[[str], bool], revision: int) -> None:
+        """The same for the watches of the users who are not spared."""
+        for kind, watchers in self._kinds.items():
+            if watchers.rest or watchers.pinned:
+                _bookmark(kind, [watcher for watcher in watchers.all() if not is_spared(watcher.user)], revision)
+        _bookmark("", [watcher for watcher in self._wide if not is_spared(watcher.user)], revision)
+
     def close_kind(self, kind: str, error: StatusError) -> None:
         """End the watches of one kind."""
         for watcher in list(self._watchers(kind).all()):

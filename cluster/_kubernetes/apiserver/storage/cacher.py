@@ -245,6 +245,8 @@ class Cacher:
         try:
             async with asyncio.timeout(None) as self._reading, watch as batches:
                 async for batch in batches:
+                    if batch.events and not self._host.has_faults():
+                        self._storage.connection.note_change()
                     self._take(batch)
         finally:
             self._reading = None

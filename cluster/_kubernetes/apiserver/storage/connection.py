@@ -36,6 +36,11 @@ class StoreConnection:
     def has_just_answered(self) -> bool:
         return _now() - self.answered_at < RECENT
 
+    def note_change(self) -> None:
+        """The watch has delivered a change, to which a quorum has agreed."""
+        if self.monitor is not None and self.monitor.note_change():
+            self.answered_at = _now()
+
     async def read(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
         timeout = min(timeout, self.timing.store_read_timeout)
         try:

@@ -51,9 +51,11 @@ class MemberMonitor:
         self._was_leader = False
         self._has_answered = False
         self._valid_until = -inf
+        self._trusted_until = -inf
         self._leaderless_since = inf
         self._refusals = 0
         self._redial_at = -inf
+        self._timer: asyncio.TimerHandle | None = None
         self._wanted = asyncio.Event()
         self._probed = asyncio.Event()
 
@@ -83,8 +85,20 @@ class MemberMonitor:
 
     def invalidate(self) -> None:
         """Makes the next request wait for a new probe."""
-        self._valid_until = -inf
+        self._valid_until = self._trusted_until = -inf
         self._wanted.set()
+
+    def note_change(self) -> bool:
+        """The watched member has delivered a change, and so has a leader. Returns whether that stands for a probe."""
+        if not self._timing.idle_store_probe or self.state is not MemberState.HAS_LEADER:
+            return False
+        now = self._loop.time()
+        if not self.required or self._timer is None or now >= self._trusted_until:
+            return True
+        self._valid_until = now + self._timing.leader_renew + self._timing.raft_heartbeat  # the next change is due
+        self._timer.cancel()
+        self._timer = self._loop.call_at(min(self._valid_until, self._trusted_until), self._wanted.set)
+        return True
 
     async def run(self, on_no_leader: Callable[[], None]) -> None:
         """Runs for ever, and calls `on_no_leader` again and again while etcd would end or refuse a watch."""
@@ -102,9 +116,10 @@ class MemberMonitor:
             self._wanted.clear()
             self._probed.set()
             self._probed.clear()
-            timer = self._loop.call_later(pause, self._wanted.set)
+            self._timer = self._loop.call_later(pause, self._wanted.set)
             await self._wanted.wait()
-            timer.cancel()
+            self._timer.cancel()
+            self._timer = None
 
     async def _probe(self) -> None:
         before, asked = self.state, self._loop.time()
@@ -113,6 +128,7 @@ class MemberMonitor:
         if self.required:
             self._note_state(before, now - asked)
         self._valid_until = now + RECENT
+        self._trusted_until = now + self._timing.idle_store_probe
         self._leaderless_since = min(self._leaderless_since, now) if self.state is MemberState.LEADERLESS else inf
 
     def _note_state(self, before: MemberState, seconds: float) -> None:

@@ -3,15 +3,23 @@
 Only for files whose room is reserved, with zeros. Whole blocks are written: the last one is padded with the zeros that
 are there anyway, and the bytes before the new ones are written again unchanged, so a torn write damages nothing
 durable.
+
+A log that is written rarely uses sectors instead, since a heartbeat fills only a small part of a block. A busy one does
+not, because a device with larger sectors of its own has to read before it can write a part of one.
 """
 
 from __future__ import annotations
 
+import errno
 import mmap
 import os
+import time
 from pathlib import Path
 
 BLOCK = 4096
+SECTOR = 512
+RARE = 30
+"""So many writes in each second may be of sectors."""
 MOST = 64 * 1024
 """Bytes of the longest append that is written so: longer ones are faster through the page cache."""
 _FLAGS = getattr(os, "O_DIRECT", 0) | getattr(os, "O_DSYNC", 0)
@@ -28,6 +36,8 @@ class DirectFile:
         self._view = memoryview(self._buffer)
         self._end = -1
         """Where the last write ended. The buffer begins with the bytes of that block."""
+        self._takes_sectors = True
+        self._second = self._writes_in_second = 0
 
     @classmethod
     def open(cls, path: Path) -> DirectFile | None:
@@ -55,13 +65,34 @@ class DirectFile:
         view[head:end] = data
         view[end:padded] = bytes(padded - end)
         self._end = -1
-        done = 0
-        while done < padded:
-            done += os.pwritev(self.fd, (view[done:padded],), start + done)
+        if not (self._is_rare() and self._try_sectors(start, head, end)):
+            self._write_part(start, 0, padded)
         full = end - end % BLOCK
         if full:
             self._buffer[: end - full] = self._buffer[full:end]
         self._end = offset + size
+
+    def _is_rare(self) -> bool:
+        second = int(time.monotonic())
+        if second != self._second:
+            self._second, self._writes_in_second = second, 0
+        self._writes_in_second += 1
+        return self._writes_in_second <= RARE
+
+    def _try_sectors(self, start: int, head: int, end: int) -> bool:
+        """Writes the sectors of the buffer between `head` and `end`. Returns False if the device has larger ones."""
+        try:
+            if self._takes_sectors:
+                self._write_part(start, head - head % SECTOR, -(-end // SECTOR) * SECTOR)
+        except OSError as error:
+            if error.errno != errno.EINVAL:
+                raise
+            self._takes_sectors = False
+        return self._takes_sectors
+
+    def _write_part(self, start: int, first: int, end: int) -> None:
+        while first < end:
+            first += os.pwritev(self.fd, (self._view[first:end],), start + first)
 
     def close(self) -> None:
         os.close(self.fd)
