@@ -73,7 +73,7 @@ def _measured(setup: Setup, trial: Trial, seen: Observation) -> Outcome:
             harms[service.ref] = harm
             strips[service.ref] = strip_of(seen, service, kept_name(service) if harm.is_of_kept else service.name)
     causes = {ref: diagnosis.causes(ref, harm) for ref, harm in harms.items() if harm}
-    unknown = {}
+    unknown: dict[Ref, str] = {}
     for slow in diagnosis.too_slow:
         unharmed = (ref for ref in harms if slow in setup.needs[ref] and ref not in causes)
         unknown |= dict.fromkeys(unharmed, f"the rollout of {application.title_of(slow)} was slower than the run")
