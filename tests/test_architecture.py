@@ -575,8 +575,8 @@ SHELLS_BY_FOLDER = {
     "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine objects power process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
-    "cluster/_experiments/execution/workloads": "command mixed own own_final generator past client services lock "
-    "objects runner watch",
+    "cluster/_experiments/execution/workloads": "command computed mixed own own_final generator past client services "
+    "lock objects runner watch",
     "cluster/_experiments/failures": "trial",
     "cluster/_entrances/gym": "health",
     "cluster/_course/labs/hosts": "lease seam",

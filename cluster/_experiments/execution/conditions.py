@@ -675,8 +675,8 @@ class ConditionEvaluator:
 
     async def operations(self, c: Condition) -> ConditionValue:
         computed = self.observer.context.log.computed
-        if computed and c.predicate == "answering" and (is_answering := computed.is_answering(c.name)) is not None:
-            return float(c.value or 1) + 1 if is_answering else 0.0  # the row would get as long as is asked
+        if computed and (is_answering := computed.is_answering(c.name)) is not None:
+            return (float(c.value or 1) + 1 if is_answering else 0.0) if c.predicate == "answering" else None
         if c.predicate in ("answering", "failing"):
             (read, streak), ended = self._streaks.get(id(c), (0, None)), self.observer.context.log.answered
             for name, ok in ended[read:]:

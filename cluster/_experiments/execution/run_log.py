@@ -5,10 +5,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from cluster._base.spool import Spool
 from cluster._experiments.execution.contacts import ContactRecorder
+from cluster._experiments.history.intervals import RequestInterval
 from cluster._experiments.history.record import Recorder
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
@@ -19,15 +20,22 @@ from cluster._experiments.history.run import (
     TimelineEvent,
 )
 
-if TYPE_CHECKING:
-    from cluster._experiments.execution.workloads.computed import ComputedNetwork
-
 ProgressCallback = Callable[[float, str], None]
 """Called with the time and a line of text for each event of the run."""
 
 
 def ignore_progress(time: float, line: str) -> None:
     """The default: progress is not shown."""
+
+
+class ComputedRequests(Protocol):
+    """What a run needs of workloads/computed.py."""
+
+    def is_answering(self, workload: str) -> bool | None: ...
+
+    def intervals(self) -> Iterable[RequestInterval]: ...
+
+    def record_requests(self) -> None: ...
 
 
 class RunLog:
@@ -38,7 +46,7 @@ class RunLog:
         self.now = now
         self.recorder = Recorder()
         self.traffic = ContactRecorder()
-        self.computed: ComputedNetwork | None = None
+        self.computed: ComputedRequests | None = None
         self.faults: list[InjectedFault] = []
         self.timeline_events: list[TimelineEvent] = []
         self.events = Spool(EVENT_SPOOLING)

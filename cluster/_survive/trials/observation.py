@@ -297,9 +297,10 @@ def _requests(run: Run) -> dict[str, list[Request]]:
     for each in run.intervals:
         first = Request(each.since, each.since + each.latency, each.failure or "", each.error, site=each.site)
         found.setdefault(each.workload, []).append(first._replace(seconds=each.until - each.since, share=each.share))
+    left_out = {JUDGE, *found}
     for request in requests_of(run.operations):
         operation = request.operation
-        if operation.error == CLIENT_OFF or operation.workload == JUDGE:
+        if operation.error == CLIENT_OFF or operation.workload in left_out:
             continue
         if request.outcome == "ok":
             ended = Request(request.due, operation.end)

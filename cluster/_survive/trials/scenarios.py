@@ -69,7 +69,10 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
     # First every port has to take connections. A program may need a little longer until it has its dependencies.
     timeline = [answering(-1, 30.0), answering(0, 6.0)]
     document = _document(setup, FIRST, "Every Service answers", clients, timeline, fast=False)
-    return Trial(FIRST, "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
+    # Its report says why a Service does not answer.
+    return Trial(
+        FIRST, "", "nothing is broken", (), with_requests(document, rate=1.0), setup.is_running, setup.stage.file
+    )
 
 
 def judge_trial(setup: Setup) -> Trial:
@@ -105,11 +108,12 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     return Trial(name, fault, moment, tuple(refs), document, setup.is_running, setup.stage.file)
 
 
-def with_requests(document: Mapping[str, Any]) -> dict[str, Any]:
+def with_requests(document: Mapping[str, Any], rate: float = RATE) -> dict[str, Any]:
     """Returns a scenario whose history has its computed requests too, which checks and reports need."""
     copy = deepcopy(dict(document))
     for clients in copy["workloads"]:
-        clients["options"].pop("history", None)
+        if not clients["options"].pop("history", True):
+            clients["rate"] = rate
     return copy
 
 
@@ -159,7 +163,7 @@ def _clients(setup: Setup, service: Service, question: Question, rate: float, ti
     if service.is_headless and setup.is_running:
         options["resolve"] = True
     if setup.is_computed(service.ref):
-        options, rate = options | {"computed": True, "history": False}, RATE
+        options |= {"computed": True, "history": False}
     timing: dict[str, Any] = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}
     if setup.has_local_clients(service):
         pods = ";".join(setup.application.workloads[ref].pods for ref in service.workloads)

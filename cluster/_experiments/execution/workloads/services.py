@@ -186,7 +186,8 @@ async def _all(api: Any, kind: str) -> list[Any]:
 def _network(client: WorkloadClient) -> Network:
     context = client.context
     if client.option("computed", False):
-        context.log.computed = context.log.computed or ComputedNetwork(context, client.rpc.host)
+        if not isinstance(context.log.computed, ComputedNetwork):
+            context.log.computed = ComputedNetwork(context, client.rpc.host)
         return context.log.computed
     if context.environment.name == "sim":
         return SimulatedNetwork(context, client.rpc.host)
