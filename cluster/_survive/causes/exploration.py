@@ -75,7 +75,9 @@ class Explorer:
             # The same annotation again would start no rollout.
             again = replace(setup, options=replace(setup.options, stamp=f"{setup.options.stamp}-again"))
             document = scenarios.trial_of(again, trial.fault, trial.workloads).document
-        self._bench.keep(scenario_file(trial), to_yaml({**scenarios.with_requests(document), "checks": checks}))
+        kept = scenarios.with_requests(document) | {"checks": checks}
+        kept["steadyState"]["after"] = kept["steadyState"]["within"]  # a trial ends before its pods are steady again
+        self._bench.keep(scenario_file(trial), to_yaml(kept))
         return scenario_file(trial)
 
     def _plan(self, setup: Setup, waiting: Aims, suffix: str) -> list[Trial]:
@@ -88,7 +90,7 @@ class Explorer:
         self._planned += len(batch)
         # A quick result comes first, and then the longest runs, so that no worker is left alone with one.
         batch[1:] = sorted(batch[1:], key=lambda trial: trial.fault not in _LONG)
-        return _with_gaps(batch) if setup.is_real else batch
+        return batch
 
     def _report(self, setup: Setup, outcome: Outcome, *, is_proof: bool) -> None:
         self.runs += 1
@@ -98,15 +100,6 @@ class Explorer:
             harms[JUDGE] = outcome.judged.harm
         problem = outcome.problem or ("" if harms else next(iter(outcome.unknown.values()), ""))
         self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, problem, is_proof))
-
-
-def _with_gaps(batch: Sequence[Trial]) -> list[Trial]:
-    """Puts two other trials after each on nodes. Those begin with many rollouts, and together overload the machine."""
-    heavy = [trial for trial in batch if FAULTS[trial.fault].strikes_nodes]
-    ordered = [trial for trial in batch if not FAULTS[trial.fault].strikes_nodes]
-    for number, trial in enumerate(heavy):
-        ordered.insert(1 + 3 * number, trial)
-    return ordered
 
 
 def scenario_file(trial: Trial) -> str:

@@ -58,14 +58,16 @@ def test_all_faults_show_one_flaw_and_none_in_the_twin(name, tmp_path):
     assert set(twin) <= {"unharmed", "degraded"}
 
 
-def test_a_lost_node_takes_one_replica_down_for_six_minutes(tmp_path):
-    """The second flaw rests on about four sampled requests. With seed 0, none of them fails at the new pod."""
-    survival = survive(application(deployment(replicas=1), service()), tmp_path, "power", seed=1)
+@pytest.mark.costly
+def test_a_lost_node_takes_one_replica_down_for_six_minutes(seed, tmp_path):
+    survival = survive(application(deployment(replicas=1), service()), tmp_path, "power", seed=seed)
     assert (survival.outcome, survival.status) == ("down", 1)
     assert 355 <= survival.table["power"]["web"].harm.silence <= 370
     finding, of_its_successor = survival.flaws
     assert of_its_successor.cause == "no-readiness-probe", "with two replicas, a new pod gets requests too early"
     assert (finding.cause, finding.field, finding.proof.after.outcome) == ("one-replica", "spec.replicas", "degraded")
+    assert verdict_of(tmp_path / finding.incidents[0].scenario).outcome == "violated"
+    assert verdict_of(tmp_path / finding.proof.scenario).outcome == "holds"
 
 
 @pytest.mark.soak(fault="drain")
