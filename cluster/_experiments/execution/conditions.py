@@ -22,6 +22,14 @@ from cluster._experiments.execution import federation_conditions, pod_answers
 from cluster._experiments.execution.ended_containers import is_ready, node_of
 from cluster._experiments.execution.followed_object import FollowedObject
 from cluster._experiments.execution.kinds import kind_named
+from cluster._experiments.execution.object_predicates import (
+    POD_COUNTS,
+    is_about,
+    is_rolled_out,
+    node_condition,
+    spec_of,
+    status_of,
+)
 from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster._experiments.execution.patience import Patience
 from cluster._experiments.execution.readiness import unready
@@ -35,7 +43,7 @@ from cluster._experiments.scenario.target import parse
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.coordination.holding_pods import leases_named
 from cluster._kubernetes.api.federation.names import BINDING, CLUSTER, CLUSTER_BINDING, is_available
-from cluster._kubernetes.api.kinds import Kind, lookup
+from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import condition as condition_of
 from cluster._kubernetes.api.meta import (
     controller_of,
@@ -394,7 +402,7 @@ class ConditionEvaluator:
         if c.predicate == "exists":
             return node is not None
         await self._note_outdated_nodes(c, [node] if node else [])
-        return None if node is None else _node_condition(node, c)
+        return None if node is None else node_condition(node, c)
 
     async def cluster(self, c: Condition) -> ConditionValue:
         cluster = self.observer.object(CLUSTER, c.name, "")
@@ -402,7 +410,7 @@ class ConditionEvaluator:
             return cluster is not None
         if cluster is None:
             return None
-        return is_available(cluster) if c.predicate == "is Ready" else _node_condition(cluster, c)
+        return is_available(cluster) if c.predicate == "is Ready" else node_condition(cluster, c)
 
     async def placement(self, c: Condition) -> ConditionValue:
         bindings = (*self.observer.objects(BINDING), *self.observer.objects(CLUSTER_BINDING))
@@ -417,7 +425,7 @@ class ConditionEvaluator:
                 return None
             nodes = [node for node in nodes if name_of(node) in named]
         await self._note_outdated_nodes(c, nodes)
-        ready = sum(_ready(node) for node in nodes)
+        ready = sum(is_ready(node) for node in nodes)
         match c.predicate:
             case "count":
                 return len(nodes)
@@ -436,12 +444,12 @@ class ConditionEvaluator:
             node = await self.resolver.resolve_one(c.where) if ":" in c.where else c.where
             if not node:
                 return None
-            pods = [pod for pod in pods if _spec(pod).get("nodeName") == node]
+            pods = [pod for pod in pods if spec_of(pod).get("nodeName") == node]
         if c.predicate in _OF_READINESS:
             await self._note_outdated(c, pods)
         if c.predicate == "are Ready":
             seen = [*self._pods_so_far(c), *pods]
-            seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
+            seen = [pod for pod in seen if node in ("", spec_of(pod).get("nodeName")) and not deleting(pod)]
             self.unready[c.text] = unready(seen, self.observer.objects)
             return not self.unready[c.text] if seen else None
         return await self._count_printing(c, c.query, pods) if c.query else float(self._pod_count(c.predicate)(pods))
@@ -451,14 +459,14 @@ class ConditionEvaluator:
         found, wanted = self._past_pods.setdefault(c.text, {}), _wanted_pods(c)
         for pod in (event.object for event in self._unread(c, "Pod")):
             if wanted.matches(pod) and not deleting(pod):
-                found[key_of(pod), node_of(pod), str(controller_of(pod)), _status(pod).get("phase")] = pod
+                found[key_of(pod), node_of(pod), str(controller_of(pod)), status_of(pod).get("phase")] = pod
         return found.values()
 
     def _pod_count(self, predicate: str) -> Callable[[Sequence[Object]], int]:
         if predicate != "zones":
             return POD_COUNTS[predicate]
         zones = {name_of(node): node_zone(node) for node in self.observer.objects("Node")}
-        return lambda pods: len({zones.get(_spec(pod).get("nodeName", ""), "") for pod in pods} - {""})
+        return lambda pods: len({zones.get(spec_of(pod).get("nodeName", ""), "") for pod in pods} - {""})
 
     async def _count_printing(self, c: Condition, query: PodQuery, pods: Sequence[Object]) -> float | None:
         """Counts the pods that print the line. Returns None if those without an answer could change the comparison."""
@@ -496,12 +504,12 @@ class ConditionEvaluator:
             case "is Terminating":
                 return deleting(pod)
             case "is bound":
-                return bool(_spec(pod).get("nodeName"))
+                return bool(spec_of(pod).get("nodeName"))
             case "is on":
                 node = await self.resolver.resolve_one(str(c.value)) if ":" in str(c.value) else c.value
-                return _spec(pod).get("nodeName") == node
+                return spec_of(pod).get("nodeName") == node
         phase = c.predicate.removeprefix("is ")
-        return _status(pod).get("phase") == phase and (phase != "Running" or not deleting(pod))
+        return status_of(pod).get("phase") == phase and (phase != "Running" or not deleting(pod))
 
     async def workload(self, c: Condition) -> ConditionValue:
         kind = WORKLOADS[c.subject]
@@ -512,14 +520,14 @@ class ConditionEvaluator:
             return None
         fields = DAEMON_FIELDS if kind == "DaemonSet" else SET_FIELDS
         if self.observer.ended and c.predicate in _OF_READINESS:
-            selector = from_label_selector(_spec(obj).get("selector"))
+            selector = from_label_selector(spec_of(obj).get("selector"))
             pods = self.observer.pods(PodSelector(namespace_of(obj), selector))
-            await self._note_outdated(c, pods, f"{c.subject} {key_of(obj)}", _status(obj).get(fields["ready"]) or 0)
+            await self._note_outdated(c, pods, f"{c.subject} {key_of(obj)}", status_of(obj).get(fields["ready"]) or 0)
         if c.predicate == "is rolled out":
             return is_rolled_out(obj)
-        if c.predicate == "updated" and _status(obj).get("observedGeneration", 0) < generation_of(obj):
+        if c.predicate == "updated" and status_of(obj).get("observedGeneration", 0) < generation_of(obj):
             return None  # the status counts pods of an earlier template
-        return float(_status(obj).get(fields[c.predicate], 0) or 0)
+        return float(status_of(obj).get(fields[c.predicate], 0) or 0)
 
     async def job(self, c: Condition) -> ConditionValue:
         job = self.observer.object("Job", c.name)
@@ -529,7 +537,7 @@ class ConditionEvaluator:
             return None
         if c.predicate.startswith("is "):
             return (condition_of(job, c.predicate.removeprefix("is ").capitalize()) or {}).get("status") == "True"
-        return float(_status(job).get(c.predicate) or 0)
+        return float(status_of(job).get(c.predicate) or 0)
 
     async def endpoints(self, c: Condition) -> ConditionValue:
         where, _, service = c.name.rpartition("/")
@@ -539,7 +547,7 @@ class ConditionEvaluator:
             if labels_of(s).get("kubernetes.io/service-name") == service
         ]
         ready = [e for s in slices for e in s.get("endpoints") or () if (e.get("conditions") or {}).get("ready", True)]
-        if not _spec(self.observer.object("Service", c.name) or {}).get("publishNotReadyAddresses"):
+        if not spec_of(self.observer.object("Service", c.name) or {}).get("publishNotReadyAddresses"):
             names = ((e.get("targetRef") or {}).get("name", "") for e in ready)
             pods = [pod for name in names if (pod := self.observer.object("Pod", name, where or "default"))]
             await self._note_outdated(c, pods, f"the endpoints of {c.name}", len(pods))
@@ -560,7 +568,7 @@ class ConditionEvaluator:
                 return None if lease is None or before is None else holder not in ("", before)
         if lease is None:
             return False
-        spec = _spec(lease)
+        spec = spec_of(lease)
         now = (await self.observer.context.host("observer", "observer")).clock.now()
         renewed = parse_time(spec["renewTime"]) if spec.get("renewTime") else 0.0
         return bool(holder) and now < renewed + float(spec.get("leaseDurationSeconds") or 0)
@@ -592,7 +600,7 @@ class ConditionEvaluator:
             if seen.type == "DELETED" or obj.get("reason") != c.name:
                 continue
             about = obj.get("involvedObject") or obj.get("regarding") or {}
-            if not c.where or _is_about(about, c.where):
+            if not c.where or is_about(about, c.where):
                 matching.append(seen)
         found = sum(map(self._counts, matching))
         return found > 0 if c.predicate == "was seen" else float(found)
@@ -735,23 +743,6 @@ def as_asked(c: Condition, never: bool = False) -> AskedCondition:
     return AskedCondition(c.subject, c.name, c.predicate, c.operator, c.value, c.negated, c.where, never, c.text)
 
 
-def is_rolled_out(obj: Mapping[str, Any]) -> bool:
-    """Whether a workload is rolled out, as `kubectl rollout status` decides it."""
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
-    if status.get("observedGeneration", 0) < generation_of(obj):
-        return False
-    if obj["kind"] == "DaemonSet":
-        desired = status.get("desiredNumberScheduled", 0)
-        return bool(status.get("updatedNumberScheduled", 0) >= desired <= status.get("numberAvailable", 0))
-    want, updated = spec.get("replicas", 1), status.get("updatedReplicas", 0)
-    if obj["kind"] == "StatefulSet":
-        rolling = (spec.get("updateStrategy") or {}).get("rollingUpdate") or {}
-        return bool(status.get("readyReplicas", 0) >= want and updated >= want - rolling.get("partition", 0))
-    if obj["kind"] == "ReplicaSet":
-        return bool(status.get("readyReplicas", 0) >= want)
-    return bool(updated >= want and status.get("replicas", 0) <= updated <= status.get("availableReplicas", 0))
-
-
 def names_targets(c: Condition) -> bool:
     """Returns whether a condition on objects names roles or machines, which may change without any object."""
     return ":" in f"{c.name}{c.where}{c.value}" or (c.subject == "nodes" and bool(c.name))
@@ -764,64 +755,3 @@ def _wanted_pods(c: Condition) -> PodSelector:
 def _compares(condition: Condition) -> bool:
     is_decided = condition.subject == "object" or condition.predicate in ("is", "is on", "is held by", "has taint")
     return bool(condition.operator) and not is_decided
-
-
-def _spec(obj: Object) -> Object:
-    return obj.get("spec") or {}
-
-
-def _status(obj: Object) -> Object:
-    return obj.get("status") or {}
-
-
-def _ready(node: Object) -> bool:
-    found = condition_of(node, "Ready")
-    return found is not None and found["status"] == "True"
-
-
-def _node_condition(node: Object, c: Condition) -> bool:
-    match c.predicate:
-        case "is Ready":
-            return _ready(node)
-        case "is NotReady":
-            return not _ready(node)
-        case "is cordoned":
-            return bool(_spec(node).get("unschedulable"))
-        case "has taint":
-            key, _, effect = str(c.value).partition(":")
-            taints = _spec(node).get("taints") or ()
-            return any(t.get("key") == key and effect in ("", t.get("effect")) for t in taints)
-    found = condition_of(node, "Ready")
-    return found is not None and found["status"] == "Unknown"
-
-
-def _in_phase(phase: str) -> Callable[[Sequence[Object]], int]:
-    return lambda pods: sum(_status(p).get("phase") == phase and not deleting(p) for p in pods)
-
-
-def _restarts(pods: Sequence[Object]) -> int:
-    return sum(int(s.get("restartCount") or 0) for p in pods for s in _status(p).get("containerStatuses") or ())
-
-
-POD_COUNTS: Mapping[str, Callable[[Sequence[Object]], int]] = {
-    "count": len,
-    "ready": lambda pods: sum(is_ready(p) and not deleting(p) for p in pods),
-    "running": _in_phase("Running"),
-    "pending": _in_phase("Pending"),
-    "bound": lambda pods: sum(bool(_spec(p).get("nodeName")) and not deleting(p) for p in pods),
-    "failed": lambda pods: sum(_status(p).get("phase") == "Failed" for p in pods),
-    "terminating": lambda pods: sum(deleting(p) for p in pods),
-    "restarts": _restarts,
-    "nodes": lambda pods: len({_spec(p)["nodeName"] for p in pods if _spec(p).get("nodeName")}),
-}
-
-
-def _is_about(about: Object, object_name: str) -> bool:
-    """Whether an Event's object is `object_name`: KIND/NAME or KIND/NAMESPACE/NAME."""
-    kind, _, rest = object_name.partition("/")
-    namespace, _, name = rest.rpartition("/")
-    return (
-        lookup(kind).kind == about.get("kind")
-        and about.get("name") == name
-        and (not namespace or about.get("namespace") == namespace)
-    )
