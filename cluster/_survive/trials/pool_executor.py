@@ -32,6 +32,8 @@ _REAL_PATIENCE = 3600.0
 _ENDING = 60.0
 """Seconds in which a worker has to take its cluster down, or heal the user's."""
 _MOST_AT_ONCE = 8
+_MOST_FORKS = 4
+"""The rollout alone is a quarter of the work, so more would only take memory."""
 _REPLAY, _BRANCH = (f"cluster._survive.trials.simulated_job:{name}" for name in ("prepare", "branch"))
 _REAL = Job("cluster._survive.trials.job:prepare", {"ends_with_input": True})
 _AFTER_STEADY = ("name", "title", "warmUp", "workloads", "timeline", "duration", "settle", "checks")
@@ -122,7 +124,7 @@ class Workshop:
         # A simulated run uses one core. A cluster of processes mostly waits, but its requests fail if it is starved.
         most = means.jobs or min(_MOST_AT_ONCE, cores + cores // 2 if means.is_real else cores)
         if CAN_FORK and not means.is_real:
-            forks = self._stack.enter_context(closing(ForkPool(_BRANCH, most)))
+            forks = self._stack.enter_context(closing(ForkPool(_BRANCH, means.jobs or min(cores, _MOST_FORKS))))
             return Player(forks, self._cache, lambda: sys.maxsize)  # it chooses among all trials those that can begin
         pool = WorkerPool(_REAL, most, _REAL_PATIENCE) if means.is_real else WorkerPool(Job(_REPLAY), most)
         self._stack.callback(pool.dismiss, _ENDING if means.is_real else 0.0)
