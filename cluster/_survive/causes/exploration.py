@@ -75,7 +75,7 @@ class Explorer:
             # The same annotation again would start no rollout.
             again = replace(setup, options=replace(setup.options, stamp=f"{setup.options.stamp}-again"))
             document = scenarios.trial_of(again, trial.fault, trial.workloads).document
-        kept = scenarios.with_requests(document) | {"checks": checks}
+        kept: dict[str, Any] = scenarios.with_requests(document) | {"checks": checks}
         kept["steadyState"]["after"] = kept["steadyState"]["within"]  # a trial ends before its pods are steady again
         self._bench.keep(scenario_file(trial), to_yaml(kept))
         return scenario_file(trial)
