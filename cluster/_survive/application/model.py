@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cluster._base.documents import remedies
 from cluster._base.errors import UsageError
@@ -22,9 +22,9 @@ from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of, name_
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.api.validate import validate
 from cluster._survive.application import environment
+from cluster._survive.phrases import by_key
 from cluster._survive.refusals import refuse_all
 
-_T = TypeVar("_T")
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Pod")
 PROBES = ("readinessProbe", "livenessProbe", "startupProbe")
 BATCH_KINDS = ("Job", "CronJob")
@@ -109,14 +109,14 @@ class Application:
         self._defaulted: dict[str, list[Object]] = {}
         refuse_all([error for manifest in manifests for error in self._add(manifest)])
         self._labels = {ref: _pod_labels(ref, template) for ref, template in self.templates()}
-        self._by_label = _grouped((pair, ref) for ref, labels in self._labels.items() for pair in labels.items())
-        self._autoscalers = _grouped((scale_target(obj), obj) for obj in self.objects(AUTOSCALER))
+        self._by_label = by_key((pair, ref) for ref, labels in self._labels.items() for pair in labels.items())
+        self._autoscalers = by_key((scale_target(obj), obj) for obj in self.objects(AUTOSCALER))
         found = [self._workload(obj) for kind in WORKLOAD_KINDS for obj in self.objects(kind)]
         self.workloads = {each.ref: replace(each, pods=self._selector(each)) for each in found if each.replicas}
         self._has_namespaces = len({workload.ref.namespace for workload in found}) > 1
         self.services = {Ref.of(obj): self._service(obj) for obj in self.objects("Service")}
-        self._services = _grouped((ref, each.ref) for each in self.services.values() for ref in each.workloads)
-        self._budgets = _grouped((ref, each) for each in self.objects(BUDGET) for ref in self.behind(Ref.of(each)))
+        self._services = by_key((ref, each.ref) for each in self.services.values() for ref in each.workloads)
+        self._budgets = by_key((ref, each) for each in self.objects(BUDGET) for ref in self.behind(Ref.of(each)))
         self.idle_budgets = [each for each in self.objects(BUDGET) if not self.behind(Ref.of(each))]
 
     def _add(self, manifest: Manifest) -> Iterator[UsageError]:
@@ -278,13 +278,6 @@ def field_at(value: object, *path: str) -> Object:
     for name in path:
         value = dict_or_empty(value).get(name)
     return dict_or_empty(value)
-
-
-def _grouped(pairs: Iterable[tuple[object, _T]]) -> dict[object, list[_T]]:
-    groups: dict[object, list[_T]] = {}
-    for key, value in pairs:
-        groups.setdefault(key, []).append(value)
-    return groups
 
 
 def is_for_metrics(port: Object) -> bool:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.application import names_another_protocol, seems_http, url_options
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import PROBES, WORKLOAD_KINDS, Application, Ref, Service, is_for_metrics
 from cluster._survive.application.options import Stated, names_of
-from cluster._survive.application.routes import routes_of
+from cluster._survive.application.routes import Route, routes_of
 
 _GREETINGS: Mapping[int, Mapping[str, Any]] = {
     6379: {"send": "PING\r\n"},
@@ -56,14 +56,6 @@ class Question:
         if self.takes_any_status:
             parts.append("any status below 500")
         return ", ".join(parts)
-
-
-class _WayIn(NamedTuple):
-    """The port of a Service at which requests for a host and a path arrive."""
-
-    port: int
-    host: str
-    path: str
 
 
 def choose_services(application: Application, skipped: Sequence[str]) -> tuple[list[Service], dict[Ref, str]]:
@@ -139,13 +131,13 @@ def _through_ingress(
 ) -> tuple[Service, Question] | None:
     fitting = []
     for service in services:
-        for way_in in _routes(application, service):
-            if way_in.host == options.get("host") and options["path"].startswith(way_in.path):
-                fitting.append((service, way_in))
+        for route in _routes(application, service):
+            if route.host == options.get("host") and options["path"].startswith(route.path):
+                fitting.append((service, route))
     if not fitting:
         return None
-    service, way_in = max(fitting, key=lambda pair: len(pair[1].path))
-    return service, Question("http", way_in.port, {"path": options["path"], "headers": {"Host": way_in.host}})
+    service, route = max(fitting, key=lambda pair: len(pair[1].path))
+    return service, Question("http", int(route.port), {"path": options["path"], "headers": {"Host": route.host}})
 
 
 def _direct(services: Sequence[Service], options: Mapping[str, Any], url: str) -> tuple[Service, Question]:
@@ -165,7 +157,7 @@ def candidates(application: Application, service: Service, world: str) -> list[Q
     """Returns the ways to ask a Service, the most telling first. The last one only connects."""
     routes = list(_routes(application, service))
     probed = {port["port"]: _probed_paths(application, service, port) for port in service.ports}
-    routed = {way_in.port for way_in in routes}
+    routed = {route.port for route in routes}
     ports = [port for port in service.ports if _number(application, service, port["targetPort"])]
     ports.sort(key=lambda port: (port["port"] not in routed, is_for_metrics(port), not probed[port["port"]]))
     found: list[Question] = []
@@ -177,7 +169,7 @@ def candidates(application: Application, service: Service, world: str) -> list[Q
         if greeting and not probed[number]:
             found.append(Question("tcp", number, greeting))
         elif world == "proc" or probed[number] or number in routed or _seems_http(port, target):
-            found += _http_questions(number, [way_in for way_in in routes if way_in.port == number], probed[number])
+            found += _http_questions(number, [route for route in routes if route.port == number], probed[number])
         else:
             found.append(Question("tcp", number, {"send": "\r\n"}))
     return [*found, Question("tcp", ports[0]["port"])]
@@ -194,10 +186,10 @@ def _beyond_plain_http(application: Application, service: Service, port: Object)
         yield Question("http", port["port"], {"path": "/", "tls": True})
 
 
-def _http_questions(port: int, routes: Sequence[_WayIn], probed: Sequence[str]) -> list[Question]:
+def _http_questions(port: int, routes: Sequence[Route], probed: Sequence[str]) -> list[Question]:
     """A page comes before a probe's path, since only a page makes the program call what it depends on."""
     options: list[dict[str, Any]] = []
-    for _, host, path in routes[:_MOST_PATHS]:
+    for *_, host, path in routes[:_MOST_PATHS]:
         options.append({"path": path, "headers": {"Host": host}} if host else {"path": path})
     for path in ("/", *probed[:_MOST_PATHS]):
         if {"path": path} not in options:
@@ -225,12 +217,12 @@ def _probed_paths(application: Application, service: Service, port: Object) -> l
     return list(dict.fromkeys(f"/{get['path'].lstrip('/')}" for get in gets if get["scheme"] == "HTTP"))
 
 
-def _routes(application: Application, service: Service) -> Iterator[_WayIn]:
-    """Yields each Ingress rule or HTTPRoute that leads to the Service."""
+def _routes(application: Application, service: Service) -> Iterator[Route]:
+    """Yields each Ingress rule or HTTPRoute that leads to the Service, with a port, host and path for a request."""
     for route in routes_of(application, service.ref.namespace):
         port = route.port_of(service)
         if route.service != service.ref or port is None or not route.path:
             continue
         is_plain = route.path.startswith("/") and route.path.isascii() and not set(route.path) & set("()*$^[ ")
         host = "" if "*" in route.host else route.host
-        yield _WayIn(port["port"], host, route.path if is_plain else "/")
+        yield route._replace(port=port["port"], host=host, path=route.path if is_plain else "/")

@@ -7,8 +7,9 @@ here errs on the side of caution.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from itertools import chain
 
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.environment import references
@@ -82,15 +83,18 @@ class Nature:
 
 def nature_of(application: Application, workload: Workload) -> Nature | None:
     """Returns the strongest sign of state or of a singleton, or None if the manifests show none."""
-    for rule in _SIGNS_OF_DATA:
-        if found := rule(application, workload):
-            return found
+    if found := next(chain(_signs_of_a_server(application, workload), _signs_of_files(workload)), None):
+        return found
     if max(workload.replicas, _most_replicas(application, workload)) > 1:
         return None  # the weaker signs are refuted by what the user does already
-    for rule in _SIGNS_OF_A_SINGLETON:
-        if found := rule(application, workload):
-            return found
-    return None
+    settings = application.settings_of(workload)
+    signs = chain(
+        _signs_of_own_data(workload, settings),
+        _stated_limits(application, workload),
+        _signs_of_single_work(workload, settings),
+        _signs_in_services(application, workload, settings),
+    )
+    return next(signs, None)
 
 
 def _most_replicas(application: Application, workload: Workload) -> int:
@@ -117,39 +121,12 @@ def _roles(workload: Workload) -> list[str]:
     return [word for title in _titles(workload) for word in _words(title)[-1:]]
 
 
-def _server_image(_: Application, workload: Workload) -> Nature | None:
-    for container in workload.lasting_containers:
-        words = _words(image_name(container))
-        if _COMPANIONS.intersection(words):
-            continue
-        for word in words:
-            if word in _ADVICE_BY_SERVER:
-                return Nature(f"it runs {word}", _ADVICE_BY_SERVER[word], keeps_data=True)
-    return None
-
-
 def _served_ports(application: Application, workload: Workload) -> Iterator[int | str]:
     for service in application.services_of(workload.ref):
         for port in service.ports:
             yield from (port["port"], port["targetPort"])
     for container in workload.lasting_containers:
         yield from (port["containerPort"] for port in container.get("ports") or ())
-
-
-def _server_port(application: Application, workload: Workload) -> Nature | None:
-    for port in _served_ports(application, workload):
-        if isinstance(port, int) and port in _PORTS:
-            return Nature(f"port {port} is usually that of a store", _PORTS[port], keeps_data=True)
-    return None
-
-
-def _server_name(_: Application, workload: Workload) -> Nature | None:
-    for word in _roles(workload):
-        if word in _ADVICE_BY_SERVER:
-            return Nature(f"it is named {word}", _ADVICE_BY_SERVER[word], keeps_data=True)
-    if word := min(_names(workload) & _STORE_NAMES.keys(), default=""):
-        return Nature(f'its name or role has the word "{word}"', _STORE_NAMES[word], keeps_data=True)
-    return None
 
 
 def _written_mounts(workload: Workload) -> Iterator[tuple[Object, Object]]:
@@ -161,119 +138,87 @@ def _written_mounts(workload: Workload) -> Iterator[tuple[Object, Object]]:
                 yield volumes[mount["name"]], mount
 
 
-def _writable_volume(_: Application, workload: Workload) -> Nature | None:
+def _signs_of_a_server(application: Application, workload: Workload) -> Iterator[Nature]:
+    for container in workload.lasting_containers:
+        words = _words(image_name(container))
+        if _COMPANIONS.intersection(words):
+            continue
+        for word in words:
+            if word in _ADVICE_BY_SERVER:
+                yield Nature(f"it runs {word}", _ADVICE_BY_SERVER[word], keeps_data=True)
+    for port in _served_ports(application, workload):
+        if isinstance(port, int) and port in _PORTS:
+            yield Nature(f"port {port} is usually that of a store", _PORTS[port], keeps_data=True)
+    for word in _roles(workload):
+        if word in _ADVICE_BY_SERVER:
+            yield Nature(f"it is named {word}", _ADVICE_BY_SERVER[word], keeps_data=True)
+    if word := min(_names(workload) & _STORE_NAMES.keys(), default=""):
+        yield Nature(f'its name or role has the word "{word}"', _STORE_NAMES[word], keeps_data=True)
+
+
+def _signs_of_files(workload: Workload) -> Iterator[Nature]:
     if workload.spec.get("volumeClaimTemplates"):
-        return Nature("each of its pods has a claim", _FILES, keeps_data=True)
+        yield Nature("each of its pods has a claim", _FILES, keeps_data=True)
     for volume in workload.pod.get("volumes") or ():
         claim = volume.get("persistentVolumeClaim")
         if claim and not claim.get("readOnly"):
-            return Nature(f"it can write to the claim {claim['claimName']}", _FILES, keeps_data=True)
+            yield Nature(f"it can write to the claim {claim['claimName']}", _FILES, keeps_data=True)
     for volume, _mount in _written_mounts(workload):
         if not volume.keys() & {"emptyDir", "configMap", "secret", "projected", "downwardAPI", "csi", "image"}:
-            return Nature(f"it can write to the volume {volume['name']}", _FILES, keeps_data=True)
-    return None
-
-
-def _stateful_set(_: Application, workload: Workload) -> Nature | None:
+            yield Nature(f"it can write to the volume {volume['name']}", _FILES, keeps_data=True)
     if workload.ref.kind == "StatefulSet":
-        return Nature("it is a StatefulSet", _ALONE, keeps_data=True)
-    return None
+        yield Nature("it is a StatefulSet", _ALONE, keeps_data=True)
 
 
-def _no_overlap(_: Application, workload: Workload) -> Nature | None:
-    if workload.strategy.get("type") == "Recreate":
-        return Nature("its strategy is Recreate", _ALONE, keeps_data=False)
-    if workload.ref.kind == "Deployment" and not workload.surges:
-        return Nature("its maxSurge is 0", _ALONE, keeps_data=False)
-    return None
-
-
-def _capped(application: Application, workload: Workload) -> Nature | None:
-    if _most_replicas(application, workload) == 1:
-        return Nature("its autoscaler allows one replica at most", _ALONE, keeps_data=False)
-    return None
-
-
-def _data_folder(_: Application, workload: Workload) -> Nature | None:
+def _signs_of_own_data(workload: Workload, settings: str) -> Iterator[Nature]:
     for volume, mount in _written_mounts(workload):
         if "emptyDir" not in volume:
             continue
         if _DATA_FOLDER.search(mount["mountPath"]) or _DATA_FOLDER.search(volume["name"]):
-            return Nature(f"it may keep files in {mount['mountPath']}", _FILES, keeps_data=True)
-    return None
+            yield Nature(f"it may keep files in {mount['mountPath']}", _FILES, keeps_data=True)
+    if found := _EMBEDDED.search(settings):
+        yield Nature(f'its settings have the word "{found[0]}"', _COLLECTOR, keeps_data=True)
 
 
-def _embedded_store(application: Application, workload: Workload) -> Nature | None:
-    if found := _EMBEDDED.search(application.settings_of(workload)):
-        return Nature(f'its settings have the word "{found[0]}"', _COLLECTOR, keeps_data=True)
-    return None
-
-
-def _sticky_sessions(application: Application, workload: Workload) -> Nature | None:
+def _stated_limits(application: Application, workload: Workload) -> Iterator[Nature]:
+    if workload.strategy.get("type") == "Recreate":
+        yield Nature("its strategy is Recreate", _ALONE, keeps_data=False)
+    if workload.ref.kind == "Deployment" and not workload.surges:
+        yield Nature("its maxSurge is 0", _ALONE, keeps_data=False)
+    if _most_replicas(application, workload) == 1:
+        yield Nature("its autoscaler allows one replica at most", _ALONE, keeps_data=False)
     for service in application.services_of(workload.ref):
         if service.spec.get("sessionAffinity") == "ClientIP":
-            return Nature(f"the Service {service.name} keeps each client at one pod", _ALONE, keeps_data=False)
-    return None
+            yield Nature(f"the Service {service.name} keeps each client at one pod", _ALONE, keeps_data=False)
 
 
-def _single_role(application: Application, workload: Workload) -> Nature | None:
+def _signs_of_single_work(workload: Workload, settings: str) -> Iterator[Nature]:
     if words := _names(workload) & _SINGLE_NAMES:
-        return Nature(f'its name or role has the word "{min(words)}"', _ALONE, keeps_data=False)
-    if _CONTROLLER_NAMES.intersection(_roles(workload)) and not _ELECTION.search(application.settings_of(workload)):
+        yield Nature(f'its name or role has the word "{min(words)}"', _ALONE, keeps_data=False)
+    if _CONTROLLER_NAMES.intersection(_roles(workload)) and not _ELECTION.search(settings):
         advice = "Add a replica only if its manual says that it elects a leader."
-        return Nature(
+        yield Nature(
             "it is named like a controller, and its settings name no leader election", advice, keeps_data=False
         )
-    return None
-
-
-def _periodic_work(application: Application, workload: Workload) -> Nature | None:
-    if found := _PERIODIC.search(application.settings_of(workload)):
+    if found := _PERIODIC.search(settings):
         advice = "A second replica might do its periodic work twice. Move that work into a workload of its own first."
-        return Nature(f'its settings have "{found[0].split()[-1]}"', advice, keeps_data=False)
-    return None
-
-
-def _privileged(_: Application, workload: Workload) -> Nature | None:
+        yield Nature(f'its settings have "{found[0].split()[-1]}"', advice, keeps_data=False)
     if any((container.get("securityContext") or {}).get("privileged") for container in workload.lasting_containers):
-        return Nature("it is privileged, and so may use a device of its node", _ALONE, keeps_data=False)
-    return None
+        yield Nature("it is privileged, and so may use a device of its node", _ALONE, keeps_data=False)
 
 
-def _only_metrics(application: Application, workload: Workload) -> Nature | None:
-    if _ELECTION.search(application.settings_of(workload)):
-        return None  # only its leader works
-    ports = [port for service in application.services_of(workload.ref) for port in service.ports]
+def _signs_in_services(application: Application, workload: Workload, settings: str) -> Iterator[Nature]:
+    services = application.services_of(workload.ref)
+    ports = [port for service in services for port in service.ports]
     is_named_so = "exporter" in _roles(workload) or "state-metrics" in workload.ref.name
-    if is_named_so or (ports and all(_METRICS.search(port.get("name", "")) for port in ports)):
+    serves_metrics = is_named_so or (ports and all(_METRICS.search(port.get("name", "")) for port in ports))
+    if serves_metrics and not _ELECTION.search(settings):  # with an election, only its leader works
         advice = "A second replica might do its work twice, or have its metrics counted twice."
-        return Nature("it seems to serve only metrics", advice, keeps_data=False)
-    return None
-
-
-def _own_certificate(application: Application, workload: Workload) -> Nature | None:
-    if any(kind == "Secret" for volume in workload.pod.get("volumes") or () for kind, *_ in references(volume)):
-        return None
-    if _SHARED_CERTIFICATE.search(application.settings_of(workload)):
-        return None
+        yield Nature("it seems to serve only metrics", advice, keeps_data=False)
+    mounted = {kind for volume in workload.pod.get("volumes") or () for kind, *_ in references(volume)}
+    if "Secret" in mounted or _SHARED_CERTIFICATE.search(settings):
+        return
     served = {webhook.service for webhook in webhooks_of(application)}
-    if any(service.ref in served for service in application.services_of(workload.ref)):
+    if any(service.ref in served for service in services):
         advice = "Add a replica only if its manual says that the replicas share one certificate."
-        return Nature("it answers a webhook, and mounts no certificate", advice, keeps_data=False)
-    return None
-
-
-_Rule = Callable[[Application, Workload], Nature | None]
-_SIGNS_OF_DATA: tuple[_Rule, ...] = (_server_image, _server_port, _server_name, _writable_volume, _stateful_set)
-_SIGNS_OF_A_SINGLETON: tuple[_Rule, ...] = (
-    _data_folder,
-    _embedded_store,
-    _no_overlap,
-    _capped,
-    _sticky_sessions,
-    _single_role,
-    _periodic_work,
-    _privileged,
-    _only_metrics,
-    _own_certificate,
-)
+        yield Nature("it answers a webhook, and mounts no certificate", advice, keeps_data=False)

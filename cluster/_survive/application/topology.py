@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain, zip_longest
 
@@ -13,7 +13,7 @@ from cluster._kubernetes.api.meta import Object, labels_of, name_of
 from cluster._survive.application import placement
 from cluster._survive.application.model import Application, Workload
 from cluster._survive.application.placement import HOSTNAME, ZONE_KEYS
-from cluster._survive.phrases import listed
+from cluster._survive.phrases import grouped, listed
 
 MOST_ZONES, MOST_NODES = 9, 60
 _USUAL_ZONES = 3
@@ -127,7 +127,8 @@ def _described(application: Application, objects: Sequence[Object], most: int) -
         objects = [obj for obj in objects if not views.node_unschedulable(obj)]
     has_zones = any(map(_zone, objects))
     nodes = [_node(obj, keys, has_zones=has_zones) for obj in objects]
-    pools = _pools(nodes)
+    # No pod can tell the nodes of one pool apart.
+    pools = grouped(nodes, lambda node: repr((node.zone, sorted(node.labels.items()), node.taints))).values()
     apart = (_domains_needed(workload, (HOSTNAME,)) + 1 for workload in _scheduled(application))
     most = max(most, len(pools), *apart)
     if len(nodes) <= most:
@@ -161,11 +162,3 @@ def _node(obj: Object, keys: set[str], *, has_zones: bool) -> Node:
     allocatable = {name: str(amount) for name, amount in ((obj.get("status") or {}).get("allocatable") or {}).items()}
     zone = _zone(obj) or ("no-zone" if has_zones else "")
     return Node(zone, labels_of(obj).get(HOSTNAME, name_of(obj)), labels, taints, allocatable)
-
-
-def _pools(nodes: Iterable[Node]) -> list[list[Node]]:
-    """Returns the groups of nodes that no pod can tell apart."""
-    pools: dict[str, list[Node]] = {}
-    for node in nodes:
-        pools.setdefault(repr((node.zone, sorted(node.labels.items()), node.taints)), []).append(node)
-    return list(pools.values())

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 from cluster._survive.application.model import Ref, Service
 from cluster._survive.application.setup import Setup
-from cluster._survive.causes.kinds import CAUSES, budgets
-from cluster._survive.causes.kinds.connections import ClosesKeptConnections
+from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.evidence import Call, Case
 from cluster._survive.causes.kinds.inherent import Stalled, Unexplained
 from cluster._survive.causes.kinds.kind import Cause
+from cluster._survive.causes.kinds.shutdown import ClosesKeptConnections
 from cluster._survive.trials import stalls
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm, since_the_fault
@@ -26,6 +27,7 @@ class Diagnosis:
         self._application = setup.application
         self._fault = trial.fault
         self._seen = seen
+        self._case = partial(Case, setup, seen, trial.fault)
         self.struck = struck(trial, seen)
         self.calls = setup.calls
         """What each workload calls. Only the trial itself shows the callers of its address."""
@@ -41,7 +43,7 @@ class Diagnosis:
                 self._explain_stall(ref)
 
     def _explain_stall(self, ref: Ref) -> None:
-        case = Case(self._setup, self._seen, self._fault, self._application.workloads[ref])
+        case = self._case(self._application.workloads[ref])
         if found := [Cause(kind.key, ref) for kind in CAUSES.values() if kind.blocked(case)]:
             self.blockers[ref] = found
         elif case.fault.progress == "rollout" and stalls.is_rolling_on(self._seen, ref):
@@ -51,7 +53,7 @@ class Diagnosis:
 
     def _under_its_budget(self, case: Case) -> set[Ref]:
         own = self._application.budgets(case.workload)
-        return {ref for budget in own for ref in budgets.covered_by(self._application, budget)}
+        return {ref for budget in own for ref in self._application.behind(Ref.of(budget))}
 
     def event_of(self, workload: Ref) -> str:
         """Returns the Event that says why a workload has blocked the fault, or ""."""
@@ -81,9 +83,7 @@ class Diagnosis:
 
     def _of_kept_connections(self, service: Ref) -> list[Cause]:
         own = self._application.services[service].workloads
-        left = [
-            ref for ref in own if Case(self._setup, self._seen, self._fault, self._application.workloads[ref]).leaving
-        ]
+        left = [ref for ref in own if self._case(self._application.workloads[ref]).leaving]
         return [Cause(ClosesKeptConnections.key, ref) for ref in left] or [Cause(Unexplained.key, own[0])]
 
     def _of_failures(self, service: Ref) -> Iterator[Cause]:
@@ -111,7 +111,7 @@ class Diagnosis:
         if self._fault == "hang" and not self._setup.questions[witness.ref].sees_hangs:
             witness = self._application.services[judged]
         failures = [request for request in self._requests([witness]) if request.failure]
-        return Case(self._setup, self._seen, self._fault, workload, service, failures)
+        return self._case(workload, service, failures)
 
     def _requests(self, services: list[Service]) -> list[Request]:
         return [request for service in services for request in since_the_fault(self._seen, service.name)]
@@ -123,7 +123,7 @@ class Diagnosis:
         is_aimed_at_nothing = fault.aim == "all" and not fault.replaces_pods
         if is_aimed_at_nothing or not any(request.failure for request in requests):
             return
-        caller = Case(self._setup, self._seen, self._fault, self._application.workloads[ref])
+        caller = self._case(self._application.workloads[ref])
         called = sorted(self.calls.get(ref, frozenset()) & self.struck)
         if fault.withholds:  # all of them were withheld at once, so nothing tells which one was missed
             yield from (Call(caller, other, requests, False, False) for other in called[:1])

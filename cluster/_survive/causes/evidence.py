@@ -6,13 +6,13 @@ import math
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import partial
+from itertools import accumulate
 from typing import Any, NamedTuple
 
-from cluster._survive.application.model import Ref
+from cluster._survive.application.model import Application, Ref
 from cluster._survive.application.options import Accepted
 from cluster._survive.application.setup import Setup
 from cluster._survive.causes.exploration import scenario_file
-from cluster._survive.causes.identity import Identity
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Account, Cause, Mend
 from cluster._survive.causes.kinds.subject import Subject
@@ -21,6 +21,28 @@ from cluster._survive.trials import grounds, scenarios
 from cluster._survive.trials.cells import Incident
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
+
+
+class Identity(NamedTuple):
+    """Names a finding by its cause and its objects, so that it stays the same when lines move or figures change.
+
+    `short` is such as "one-replica/web", with namespaces only if the application has several. `full` always has
+    them, as in "one-replica/web.shop"."""
+
+    short: str
+    full: str
+
+    @classmethod
+    def of(cls, application: Application, cause: str, *refs: Ref | None, detail: str = "") -> Identity:
+        known = [ref for ref in refs if ref is not None]
+        short = map(application.name_of, known)
+        full = (".".join(filter(None, (ref.name, ref.namespace))) for ref in known)
+        return cls(*("/".join(filter(None, (cause, *names, detail))) for names in (short, full)))
+
+    @property
+    def spellings(self) -> set[str]:
+        """All that an accepted risk can say to mean this finding. The cause alone means it in every workload."""
+        return {beginning for id in self for beginning in accumulate(id.split("/"), "{}/{}".format)}
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ from cluster._survive.application.staging import Stage, stage_for
 from cluster._survive.application.yaml_files import OBJECTS, to_yaml
 from cluster._survive.causes.kinds import mistakes_in
 from cluster._survive.causes.kinds.kind import Mistake, Reading
-from cluster._survive.phrases import listed
+from cluster._survive.phrases import by_key, listed
 from cluster._survive.refusals import refuse_all
 from cluster._survive.trials import judging, scenarios
 from cluster._survive.trials.executor import Bench
@@ -87,21 +87,18 @@ def ways_to_ask(reading: Reading) -> tuple[Ways, list[str]]:
     """Returns the ways to try for each Service, and a sentence for those that are not asked."""
     application, options = reading.application, reading.options
     services, unasked = request_kinds.choose_services(application, options.skipped)
-    by_reason: dict[str, list[str]] = {}
-    for ref, why in unasked.items():
-        by_reason.setdefault(why, []).append(application.services[ref].name)
+    by_reason = by_key((why, application.services[ref].name) for ref, why in unasked.items())
     notes = [f"Not asked, because {why}: the Service {listed(names)}." for why, names in by_reason.items()]
     if not services:
         refuse_all([_refusal(reading, mistake) for _, mistake in mistakes_in(reading) if mistake.is_fatal])
         remedy = " ".join(notes).rstrip(".") or "add the Service through which its clients reach it"
         raise UsageError("the application has no Service that could be asked", remedy=remedy[0].lower() + remedy[1:])
     ways = {service.ref: request_kinds.candidates(application, service, options.world) for service in services}
-    stated = {}
     for service in services:
         if options.stated(service.ref).request:
-            stated[service.ref] = request_kinds.stated_question(application, service, options.stated(service.ref))
-    stated |= request_kinds.from_urls(application, services, options.urls)
-    return ways | {ref: [question] for ref, question in stated.items()}, notes
+            ways[service.ref] = [request_kinds.stated_question(application, service, options.stated(service.ref))]
+    of_urls = request_kinds.from_urls(application, services, options.urls)
+    return ways | {ref: [question] for ref, question in of_urls.items()}, notes
 
 
 def _refusal(reading: Reading, mistake: Mistake) -> UsageError:
@@ -121,9 +118,7 @@ def _calls(setup: Setup, seen: Observation) -> dict[Ref, frozenset[Ref]]:
 
 
 def _start_times(setup: Setup, ways: Ways, seen: Observation) -> dict[Ref, float]:
-    """A pod without a probe is ready at once, so the wait for the first answer of its Service counts too.
-
-    The times are whole seconds, so that the trials of a workload stay the same when only its neighbour has changed."""
+    """A pod without a probe is ready at once, so the wait for the first answer of its Service counts too."""
     times = [(pod.owner, pod.ready_since - pod.born) for pod in seen.pods if pod.is_serving(seen.since)]
     for service in map(setup.application.services.__getitem__, ways):
         for number in range(len(ways[service.ref])):

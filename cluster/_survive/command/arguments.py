@@ -65,10 +65,7 @@ class Arguments:
         if self.fail_on not in ("", *FAIL_ON):
             raise UsageError(f"{self.fail_on!r} is not possible", place="--fail-on", remedy=" or ".join(FAIL_ON))
         for address in self.outside:
-            try:
-                settings.check_address(address)
-            except UsageError as error:
-                raise UsageError(error.args[0], place="--outside", remedy=error.remedy) from None
+            settings.check_address(address, "--outside")
         check_pod_network(self.pod_network)
 
     def check_for_cluster(self) -> None:
@@ -181,11 +178,6 @@ class Arguments:
 
 def _given(values: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if value}
-
-
-def check_first_settings() -> None:
-    if os.path.lexists(settings.NAME):
-        raise UsageError("it exists already, and is left as it is", place=settings.NAME, remedy="leave out --init")
 
 
 def variables_for(options: Options, stated: Settings) -> dict[str, str]:

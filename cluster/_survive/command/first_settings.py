@@ -20,9 +20,9 @@ def text(
     survival: Survival,
     stated: Mapping[str, Any],
     assumed: Mapping[str, Any],
-    entrances: Sequence[str] = (),
-    skipped: Sequence[str] = (),
-    withheld: Sequence[str] = (),
+    entrances: Sequence[str],
+    skipped: Sequence[str],
+    withheld: Sequence[str],
 ) -> str:
     """`stated` has the fields for the options that the user gave, and `assumed` the cluster's that they did not.
     `withheld` has the options that are left out for their secret values, which are masked there.

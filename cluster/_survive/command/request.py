@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 
 from cluster._base.address_plan import PRIVATE
@@ -23,6 +23,7 @@ from cluster._survive.application.staging import Stage
 from cluster._survive.command import answer_files, arguments
 from cluster._survive.command.answer import Survival
 from cluster._survive.command.arguments import Arguments
+from cluster._survive.command.settings import NAME
 from cluster._survive.command.settings_files import find_settings, read_baseline
 from cluster._survive.command.study import check, study
 from cluster._survive.command.world import choose_pod_network, choose_world, imitated_images
@@ -78,44 +79,22 @@ def survive(
     KeyboardInterrupt here.
 
     Raises UsageError if the application cannot be read, does not start, or has a Service that never answers."""
-    given = Arguments(
-        paths=[os.fspath(path) for path in paths],
-        on=on,
-        world=world,
-        urls=urls,
-        within=within,
-        timeout=timeout,
-        strict=strict,
-        faults=faults,
-        skip=skip,
-        namespace=namespace,
-        values=values,
-        settings=settings,
-        seed=seed,
-        jobs=jobs,
-        pod_network=pod_network,
-        zones=zones,
-        nodes=nodes,
-        start_times=start_times,
-        release=release,
-        fail_on=fail_on,
-        entrances=entrances,
-        judge=judge,
-        outside=outside,
-        dask=dask,
-    )
+    passed = locals() | {"paths": [os.fspath(path) for path in paths]}
+    given = Arguments(**{each.name: passed[each.name] for each in fields(Arguments)})
     output = OutputFilter()
     with output.masking_errors(), ExitStack() as stack:
         output.secrets.add(given.paths, given.values, given.outside, dask)  # each may be an address with a password
         given.check()
-        if init:
-            arguments.check_first_settings()
+        if init and os.path.lexists(NAME):
+            raise UsageError("it exists already, and is left as it is", place=NAME, remedy="leave out --init")
         stated = find_settings(os.fspath(config) or ("none" if init else ""), given.paths, output)
         earlier = read_baseline(os.fspath(baseline)) if baseline else None
         sources, options, home = given.sources(stated, output), given.options(stated), Path(directory).absolute()
         output.learn_options(options, sources.settings)
         found = _in_cluster(given, sources, options, home) if on else _in_files(sources, options, home)
         options = _for_its_world(found.options, sources.notes, dask)
+        if options.world == "proc":
+            options = replace(options, imitated=imitated_images(found.application, home))
         check(found.application, options, earlier)
         variables = arguments.variables_for(options, stated)
         output.secrets.add_values([*stated.variables.values(), *variables.values()])
@@ -157,12 +136,12 @@ def _in_files(sources: Sources, options: Options, home: Path) -> _Found:
         raise UsageError("there is no application to try", place="survive", remedy=remedy)
     application, changes = take_in(sources.read())
     stand_ins.refuse_deleted_hooks(application, sources.deleted_hooks)
-    world = choose_world(application, options.world, home)
-    pod_network, remarks = choose_pod_network(options.pod_network, world.name)
-    sources.notes.extend([*changes, *world.notes, *remarks])
-    if options.start_times and world.name != "sim":
+    world, costs = choose_world(application, options.world, home)
+    pod_network, remarks = choose_pod_network(options.pod_network, world)
+    sources.notes.extend([*changes, *costs, *remarks])
+    if options.start_times and world != "sim":
         sources.notes.append("The times to start had no effect, because real programs take their own time.")
-    return _Found(application, replace(options, world=world.name, pod_network=pod_network, imitated=world.imitated))
+    return _Found(application, replace(options, world=world, pod_network=pod_network))
 
 
 def _in_cluster(given: Arguments, sources: Sources, options: Options, home: Path) -> _Found:
@@ -185,7 +164,7 @@ def _in_cluster(given: Arguments, sources: Sources, options: Options, home: Path
     application = Application(manifests)
     skipped = (*options.skipped, *running_cluster.services_of_others(application))
     options = replace(options, world="proc", skipped=skipped, stamp=str(time.time_ns()))
-    return _Found(application, replace(options, imitated=imitated_images(application, home)), where, stage)
+    return _Found(application, options, where, stage)
 
 
 def _for_its_world(options: Options, notes: list[str], dask: str) -> Options:

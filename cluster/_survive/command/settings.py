@@ -134,9 +134,9 @@ def read(text: str, file: Path) -> Settings:
     return settings
 
 
-def check_address(address: str) -> None:
+def check_address(address: str, place: str = "") -> None:
     if not HOST_AND_PORT.fullmatch(address) or int(address.rpartition(":")[2]) > 65535:
-        raise UsageError(f"{address!r} is no HOST:PORT", remedy="such as db.example.com:5432")
+        raise UsageError(f"{address!r} is no HOST:PORT", place=place, remedy="such as db.example.com:5432")
 
 
 class _Reader:

@@ -70,7 +70,8 @@ def study(
 
     untried, workloads = coverage.untried_faults(rows, obstacles), coverage.workloads_of(first)
     roles = entrances.roles_of(setup)
-    limits, stated_limits = _limits(setup)
+    stated = {application.services[ref].name: options.stated(ref).within for ref in setup.questions}
+    limits = {name: within or options.within for name, within in stated.items()}
     survival = Survival(
         options.world,
         options.within,
@@ -89,17 +90,10 @@ def study(
         roles=roles,
         threats=entrances.threats_to(roles, found, options.world, limits),
         diff=diff,
-        limits=stated_limits,
+        limits={name: within for name, within in stated.items() if within},
     )
     made = {key: assumption for key, assumption in grounds.assumptions(setup).items() if key in survival.assumes}
     return replace(survival, assumptions=made, gate=gate_for(survival, options, baseline))
-
-
-def _limits(setup: Setup) -> tuple[dict[str, float], dict[str, float]]:
-    """Returns the `within` of every Service, and of those for which the user has stated one."""
-    names = {ref: setup.application.services[ref].name for ref in setup.questions}
-    limits = {name: setup.options.within_of(ref) for ref, name in names.items()}
-    return limits, {name: limits[name] for ref, name in names.items() if setup.options.stated(ref).within}
 
 
 def _fitting(setup: Setup, fault: str) -> list[Ref]:

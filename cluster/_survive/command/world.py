@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
-from typing import NamedTuple
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
@@ -22,33 +21,24 @@ from cluster._survive.phrases import listed
 from cluster._world.proc.platform import require_linux
 
 
-class World(NamedTuple):
-    """Says where the application runs.
-
-    `notes` say what the choice costs. Small built-in programs run in the place of the images `imitated`."""
-
-    name: str
-    notes: tuple[str, ...] = ()
-    imitated: tuple[str, ...] = ()
-
-
-def choose_world(application: Application, wanted: str, directory: Path) -> World:
+def choose_world(application: Application, wanted: str, directory: Path) -> tuple[str, list[str]]:
+    """Returns the world, and sentences about what the choice costs."""
     if wanted not in ("", *WORLDS):
         raise UsageError(f"unknown world {wanted!r}", place="--world", remedy=f"one of {', '.join(WORLDS)}")
     if wanted == "sim":
-        return World("sim")
+        return "sim", []
     if wanted:
         require_linux()
     elif why := _obstacle():
-        return World("sim", (f"Real containers do not run here, because {why}.",))
+        return "sim", [f"Real containers do not run here, because {why}."]
     if missing := [image for image in _unloaded(application, directory) if not _is_built_in(image)]:
         commands = f"`{command_line('image', 'pull')}`, `image load` or `image build`"
         if wanted:
             raise UsageError(
                 f"not at hand: {listed(missing)}", place="--world proc", remedy=f"get them with {commands}"
             )
-        return World("sim", (f"For real containers, get the images {listed(missing)} with {commands}.",))
-    return World("proc", imitated=imitated_images(application, directory))
+        return "sim", [f"For real containers, get the images {listed(missing)} with {commands}."]
+    return "proc", []
 
 
 def imitated_images(application: Application, directory: Path) -> tuple[str, ...]:

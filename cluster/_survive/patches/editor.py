@@ -16,6 +16,7 @@ from cluster._survive.patches.mend_chart import Chart, Objects
 from cluster._survive.patches.mend_files import PlainFile
 from cluster._survive.patches.mend_overlay import Overlay
 from cluster._survive.patches.mending import Draft, Value, Wish, differing
+from cluster._survive.phrases import by_key, grouped
 from cluster._survive.sources import kustomizations
 from cluster._survive.sources.reading import Sources, as_installed
 
@@ -38,12 +39,9 @@ class Editor:
         self._sources = sources
         self._application = application
         self._renderings: dict[str, Objects] = {}
-        self._by_source: dict[str, list[Manifest]] = {}
-        self._homes: dict[Ref, list[str]] = {}
+        self._by_source = grouped(sources.manifests, lambda manifest: manifest.source)
+        self._homes = by_key((Ref.of(manifest.object), manifest.source) for manifest in sources.manifests)
         """The sources that have each object. An identical copy of it has to change too."""
-        for manifest in sources.manifests:
-            self._by_source.setdefault(manifest.source, []).append(manifest)
-            self._homes.setdefault(Ref.of(manifest.object), []).append(manifest.source)
 
     def draft(self, wishes: Sequence[Wish]) -> Draft:
         left_out: dict[str, str] = {}

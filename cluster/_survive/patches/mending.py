@@ -79,8 +79,6 @@ def mend(
     left_out = {id: "it has not helped" for id, lead in leads.items() if not (lead.proof and lead.proof.helped)}
     for number in range(1, _MOST_ROUNDS + 1):
         wishes = [Wish(id, lead.cause.workload, lead.mend.patches) for id, lead in leads.items() if id not in left_out]
-        if not wishes:
-            return Diff("", "", (), left_out), {}
         draft = editor.draft(wishes)
         left_out |= draft.left_out
         included = {id: lead for id, lead in leads.items() if id not in left_out}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
 from cluster._survive.application.calls import named_services
 from cluster._survive.application.model import Ref, Service, is_for_metrics
@@ -18,27 +17,19 @@ from cluster._survive.trials import grounds
 STATED, UNCALLED = "you have said so", "no other Service needs it"
 
 
-class _Needs(NamedTuple):
-    asked: tuple[str, ...]
-    ground: grounds.Ground | None
-    unasked: tuple[str, ...] = ()
-
-
 def roles_of(setup: Setup) -> dict[str, Role]:
     """Returns the role of each Service that was asked: the entrances first, and those for metrics last."""
     services = [setup.application.services[ref] for ref in setup.questions]
-    needs = {service.name: _needs(setup, service) for service in services}
+    roles = {service.name: _as_caller(setup, service) for service in services}
     ways_in = _ways_in(setup, services)
     if not ways_in:
-        needed = {name for own in needs.values() for name in own.asked}
+        needed = {name for role in roles.values() for name in role.needs}
         free = (each for each in services if setup.options.stated(each.ref).is_entrance is None)
         ways_in = {each.name: UNCALLED for each in free if each.name not in needed and not _serves_metrics(each)}
-    roles = {}
     for service in services:
         name, way_in = service.name, ways_in.get(service.name, "")
-        full_name = f"{service.ref.name}.{service.ref.namespace}"
         is_minor = _serves_metrics(service) and not way_in
-        roles[name] = Role(full_name, way_in, way_in == UNCALLED, is_minor, *needs[name])
+        roles[name] = replace(roles[name], entrance=way_in, is_guess=way_in == UNCALLED, is_minor=is_minor)
     return dict(sorted(roles.items(), key=lambda item: item[1].rank))
 
 
@@ -64,13 +55,14 @@ def _ways_in(setup: Setup, services: Sequence[Service]) -> dict[str, str]:
     return found
 
 
-def _needs(setup: Setup, service: Service) -> _Needs:
-    """Returns the Services that this one calls, and how that is known. What the user has stated has no ground."""
+def _as_caller(setup: Setup, service: Service) -> Role:
+    """Returns a role with the Services that it calls, and how that is known. What the user has stated has no ground."""
     application, stated = setup.application, setup.options.stated(service.ref).needs
+    full_name = f"{service.ref.name}.{service.ref.namespace}"
     ground: grounds.Ground | None
     if setup.is_real:
         called = {ref for caller in service.workloads for ref in setup.calls.get(caller, ())}
-        return _Needs(_in_front_of(setup, called - set(service.workloads)), "seen")
+        return Role(full_name, needs=_in_front_of(setup, called - set(service.workloads)), ground="seen")
     if stated is not None:
         refs, ground = [ref for ref in application.services if set(stated).intersection(names_of(ref))], None
     else:
@@ -85,7 +77,7 @@ def _needs(setup: Setup, service: Service) -> _Needs:
         if not asked:
             unasked[other.name] = None
     names.pop(service.name, None)
-    return _Needs(tuple(names), ground, tuple(unasked))
+    return Role(full_name, needs=tuple(names), ground=ground, unasked=tuple(unasked))
 
 
 def _in_front_of(setup: Setup, workloads: set[Ref]) -> tuple[str, ...]:

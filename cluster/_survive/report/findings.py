@@ -9,12 +9,10 @@ from typing import Any, get_args
 
 from cluster._base.printable import printable
 from cluster._kubernetes.api.meta import name_of
-from cluster._survive.application.model import Application
 from cluster._survive.application.options import Judge
 from cluster._survive.application.yaml_files import to_yaml
-from cluster._survive.causes.evidence import Lead, severity
+from cluster._survive.causes.evidence import Identity, Lead, severity
 from cluster._survive.causes.first_run import FirstRun
-from cluster._survive.causes.identity import Identity
 from cluster._survive.causes.kinds import CAUSES, mistakes_in
 from cluster._survive.causes.kinds.kind import Account, Category, Kind, Mend
 from cluster._survive.patches.mending import Value
@@ -55,13 +53,9 @@ def _finding(first: FirstRun, kind: Kind, identity: Identity, account: Account, 
     finding = replace(finding, category=kind.category, ground=ground, assumes=account.assumes, mend_ground=ground)
     if account.ref is None:
         return finding
-    place = _place(application, account)
+    manifest = application.manifests.get(account.ref)
+    place = manifest.place_of(account.path) if manifest else "a patch"
     return replace(finding, object=application.title_of(account.ref), field=account.path, place=place)
-
-
-def _place(application: Application, account: Account) -> str:
-    manifest = application.manifests.get(account.ref) if account.ref else None
-    return manifest.place_of(account.path) if manifest else "a patch"
 
 
 def _of_manifests(first: FirstRun) -> Iterator[Finding]:
@@ -87,10 +81,9 @@ def _of_lead(first: FirstRun, lead: Lead, prover: Prover, bench: Bench) -> Findi
         # No run has tried advice that comes without a patch.
         return replace(finding, mend_ground="assumed")
     names_namespace = setup.application.manifests[lead.cause.workload].names_namespace
-    bench.keep(prover.patch_file(lead), _patch_text(mend, names_namespace=names_namespace))
-    finding = replace(
-        finding, patch=prover.patch_file(lead), proof=lead.proof, condition=mend.condition, cost=mend.cost
-    )
+    file = prover.patch_file(lead)
+    bench.keep(file, _patch_text(mend, names_namespace=names_namespace))
+    finding = replace(finding, patch=file, proof=lead.proof, condition=mend.condition, cost=mend.cost)
     return replace(finding, mend_ground="assumed") if mend.condition else finding
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._survive.application.options import Options
 from cluster._survive.causes.evidence import exceeds
-from cluster._survive.causes.kinds.removals import ServiceIsGone
+from cluster._survive.causes.kinds.wiring import ServiceIsGone
 from cluster._survive.report.baseline import Baseline, Earlier
 from cluster._survive.report.entrances import STATED
 from cluster._survive.report.result import Change, Finding, Gate, Stale, Standing, Survival, Threat

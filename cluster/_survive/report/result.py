@@ -9,8 +9,7 @@ from typing import Literal, NamedTuple
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._survive.application.options import Accepted
-from cluster._survive.causes.evidence import Proof
-from cluster._survive.causes.identity import Identity
+from cluster._survive.causes.evidence import Identity, Proof
 from cluster._survive.causes.kinds.kind import Category
 from cluster._survive.patches.mending import Diff
 from cluster._survive.trials.cells import Cell, Incident

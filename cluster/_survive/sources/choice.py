@@ -9,7 +9,7 @@ include it have failed.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -43,16 +43,6 @@ class Piece:
     programs: list[Program] = field(default_factory=list)
 
 
-@dataclass(frozen=True, slots=True)
-class Chosen:
-    """Holds the pieces of a repository that are tried together.
-
-    `failures` are the errors of the charts that were left out because of them."""
-
-    pieces: list[Piece]
-    failures: list[UsageError]
-
-
 class _Preference(NamedTuple):
     """Orders the installations of one rank, and the files of one folder. The least is looked at first."""
 
@@ -67,13 +57,9 @@ class _Preference(NamedTuple):
     path: Path
 
 
-def choose(top: Path, helm: Helm, account: Account) -> Chosen:
-    """Returns what is taken from a folder, and accounts for all that is in it. Raises UsageError if it holds too many
-    charts and kustomize folders."""
-    return _Choice(top, helm, account).make()
+class Choice:
+    """Chooses what is taken from a folder, and accounts for all that is in it."""
 
-
-class _Choice:
     def __init__(self, top: Path, helm: Helm, account: Account) -> None:
         self._top, self._helm, self._account = top, helm, account
         self._found = find(top, account)
@@ -84,7 +70,10 @@ class _Choice:
         self._overridden: list[str] = []
         self._rendered = 0
 
-    def make(self) -> Chosen:
+    def make(self) -> tuple[list[Piece], list[UsageError]]:
+        """Returns the pieces that are tried together, and the errors of the charts that have failed.
+
+        Raises UsageError if the folder holds too many charts and kustomize folders."""
         waiting = list(self._found.installations)
         while ready := [installation for installation in waiting if self._is_ready(installation)]:
             rank = min(installation.rank for installation in ready)
@@ -101,7 +90,7 @@ class _Choice:
         self._remark()
         failed_charts = [installation for installation in self._failed if installation.form is Form.CHART]
         pieces = sorted(self._taken, key=lambda piece: (piece.path.parent, piece.path.name))
-        return Chosen(pieces, [error for chart in failed_charts for error in self._failed[chart]])
+        return pieces, [error for chart in failed_charts for error in self._failed[chart]]
 
     def _is_ready(self, installation: Installation) -> bool:
         return all(outer in self._failed for outer in installation.included_by)
@@ -248,7 +237,7 @@ class _Choice:
 
     def _account_for_parts(self) -> None:
         for piece in self._taken:
-            for path in _with_kustomization_files([piece.path, *piece.installation.parts]):
+            for path in _with_kustomization_files(piece.path, *piece.installation.parts):
                 self._account.was_read(path)
         # The outermost come first, so that a base is called a part of its overlay, and not the other way round.
         outermost = sorted(self._found.installations, key=lambda installation: len(installation.included_by))
@@ -256,7 +245,7 @@ class _Choice:
             if installation.form is Form.PLAIN:
                 continue
             self._account.leave_out(installation.path, Reason.UNUSED)
-            for path in _with_kustomization_files([installation.path, *installation.parts]):
+            for path in _with_kustomization_files(installation.path, *installation.parts):
                 self._account.leave_out(path, Reason.PART, installation.path)
 
     def _refuse(self) -> None:
@@ -328,6 +317,5 @@ def _bases(installation: Installation) -> set[Path]:
     return {installation.path.resolve(), *installation.kustomization.folders}
 
 
-def _with_kustomization_files(paths: Iterable[Path]) -> list[Path]:
-    paths = list(paths)
+def _with_kustomization_files(*paths: Path) -> list[Path]:
     return [*paths, *filter(None, map(kustomizations.file_in, paths))]

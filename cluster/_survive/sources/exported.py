@@ -91,9 +91,8 @@ class _Export:
         ref = Ref(str(owner.get("kind")), meta.namespace_of(obj), str(owner.get("name")))
         if ref in self._objects and not may_be_custom(owner):
             return
-        if (
-            ref.kind != "Node" and field_at(obj, "spec").get("replicas") != 0
-        ):  # neither a mirror pod nor an old revision
+        # Neither a mirror pod nor an old revision is missed.
+        if ref.kind != "Node" and field_at(obj, "spec").get("replicas") != 0:
             self._orphans.append(f"those of {ref.kind} {ref.name}")
 
     def _is_made_for_another(self, obj: Object) -> bool:

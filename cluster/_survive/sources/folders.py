@@ -10,6 +10,7 @@ from itertools import islice
 from pathlib import Path
 
 from cluster._entrances.admin.objects.manifests import SUFFIXES
+from cluster._survive.sources.left_out import Reason
 from cluster._survive.sources.own_files import own_files
 
 _API_VERSION = re.compile(rb"""^[\s{-]*["']?apiVersion["']?\s*:""", re.MULTILINE)
@@ -26,17 +27,7 @@ class Contents:
     files: list[Path] = field(default_factory=list)
     charts: list[Path] = field(default_factory=list)
     """Charts are not entered, because their templates and subcharts are helm's to read."""
-    packaged: list[Path] = field(default_factory=list)
-    """Archives that are named as `helm package` names them."""
-    not_entered: list[Path] = field(default_factory=list)
-    """Hidden files and folders, installed packages, and links to a folder above the one that is listed."""
-    answers: list[Path] = field(default_factory=list)
-    """The files that `survive` has written, or their folder if it has nothing else to read."""
-    states: list[Path] = field(default_factory=list)
-    """The folders called `.capstan`."""
-    unreadable: list[Path] = field(default_factory=list)
-    repeated: list[Path] = field(default_factory=list)
-    """Links to what is listed under another name."""
+    left_out: dict[Path, Reason] = field(default_factory=dict)
 
 
 def contents_of(top: Path) -> Contents:
@@ -48,7 +39,7 @@ def contents_of(top: Path) -> Contents:
         path = waiting.popleft()
         real = os.path.realpath(path)
         if real in seen:
-            contents.repeated.append(path)
+            contents.left_out[path] = Reason.REPEATED
             continue
         seen.add(real)
         inner = _users_entries(path, top, contents) if path == top else _visit(path, top, contents)
@@ -57,7 +48,11 @@ def contents_of(top: Path) -> Contents:
     return contents
 
 
-def may_hold_manifests(path: Path) -> bool:
+def _why_not_entered(path: Path) -> Reason:
+    return Reason.NOT_ENTERED if _may_hold_manifests(path) else Reason.NOTHING_TO_ENTER
+
+
+def _may_hold_manifests(path: Path) -> bool:
     """Returns whether a user could miss something in a file or folder that is not entered."""
     if not os.path.isdir(path):
         return _has_api_version(path)
@@ -73,15 +68,17 @@ def may_hold_manifests(path: Path) -> bool:
 def _visit(path: Path, top: Path, contents: Contents) -> list[Path]:
     """Adds the path to the contents, or returns its entries if it is a folder to enter."""
     if path.name == ".capstan":
-        contents.states.append(path)
+        contents.left_out[path] = Reason.OWN
     elif path.name.startswith("."):
-        contents.not_entered.append(path)
+        contents.left_out[path] = _why_not_entered(path)
+    elif os.path.isfile(path) and _is_document(path.name):
+        contents.files.append(path)
     elif os.path.isfile(path):
-        (contents.files if _is_document(path.name) else contents.packaged).append(path)
+        contents.left_out[path] = Reason.PACKAGED
     elif not os.path.isdir(path):
-        contents.unreadable.append(path)  # a link that leads nowhere, or a pipe, which would never end
+        contents.left_out[path] = Reason.UNREADABLE  # a link that leads nowhere, or a pipe, which would never end
     elif _has_packages(path) or top.resolve().is_relative_to(path.resolve()):
-        contents.not_entered.append(path)
+        contents.left_out[path] = _why_not_entered(path)
     elif os.path.isfile(path / "Chart.yaml"):
         contents.charts.append(path)
     else:
@@ -95,13 +92,12 @@ def _users_entries(folder: Path, top: Path, contents: Contents) -> list[Path]:
     own = own_files(folder, entries)
     if not own:
         return entries
-    if own != entries:
-        contents.answers.extend(own)
-        return [entry for entry in entries if entry not in own]
-    if folder == top:
+    rest = [entry for entry in entries if entry not in own]
+    if not rest and folder == top:
         return entries  # the user has named the answer itself
-    contents.answers.append(folder)
-    return []
+    for path in own if rest else [folder]:
+        contents.left_out[path] = Reason.ANSWER if _may_hold_manifests(path) else Reason.OWN
+    return rest
 
 
 def _entries(folder: Path, contents: Contents) -> list[Path]:
@@ -109,7 +105,7 @@ def _entries(folder: Path, contents: Contents) -> list[Path]:
     try:
         entries = sorted(folder.iterdir())
     except OSError:
-        contents.unreadable.append(folder)
+        contents.left_out[folder] = Reason.UNREADABLE
         return []
     files, folders = [], []
     for entry in entries:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._survive.sources import charts, kustomizations
-from cluster._survive.sources.folders import Contents, contents_of, may_hold_manifests
+from cluster._survive.sources.folders import Contents, contents_of
 from cluster._survive.sources.kustomizations import Kustomization, Kustomizations
 from cluster._survive.sources.left_out import Account, Reason, Unusable
 from cluster._survive.sources.manifest_files import text_of_found
@@ -82,7 +82,8 @@ class Found:
 def find(top: Path, account: Account) -> Found:
     """Returns the installations in a folder and below it, and accounts for the files that belong to none."""
     contents = contents_of(top)
-    _account_for_rest(contents, account)
+    for path, reason in contents.left_out.items():
+        account.leave_out(path, reason)
     found = Found()
     markers = [file for file in contents.files if _is_kustomization(file)]
     folders = list(dict.fromkeys(file.parent for file in markers))
@@ -105,21 +106,6 @@ def find(top: Path, account: Account) -> Found:
 
 def is_for_production(file: Path) -> bool:
     return any(_ENVIRONMENTS.get(word) is Rank.PRODUCTION for word in _words(file.name))
-
-
-def _account_for_rest(contents: Contents, account: Account) -> None:
-    for path in contents.not_entered:
-        account.leave_out(path, Reason.NOT_ENTERED if may_hold_manifests(path) else Reason.NOTHING_TO_ENTER)
-    for path in contents.answers:
-        account.leave_out(path, Reason.ANSWER if may_hold_manifests(path) else Reason.OWN)
-    for reason, paths in (
-        (Reason.OWN, contents.states),
-        (Reason.UNREADABLE, contents.unreadable),
-        (Reason.REPEATED, contents.repeated),
-        (Reason.PACKAGED, contents.packaged),
-    ):
-        for path in paths:
-            account.leave_out(path, reason)
 
 
 def _is_kustomization(file: Path) -> bool:

@@ -4,21 +4,13 @@ from __future__ import annotations
 
 from enum import Enum
 from pathlib import Path
-from typing import NamedTuple
 
 from cluster._base.errors import UsageError
 from cluster._survive.phrases import listed
 
-
-class InputFile(NamedTuple):
-    """A file, a chart or a folder of the input. `left_out` is empty if it was read, and else gives the reason."""
-
-    path: str
-    left_out: str = ""
-
-
 _NO_MANIFESTS = "Left out, because they are no manifests: {}."
 _NOT_CHOSEN = "Left out as other variants of what was taken: {}. Name one to try it."
+_NOT_INCLUDED = "Left out, because nothing that was taken includes them: {}."
 _NOT_LOCAL = "Left out, because they need the network: {}. Render one yourself, and pipe the result to `survive -`."
 
 
@@ -53,14 +45,8 @@ class Reason(Enum):
     VARIANT = "it is a variant of {}, which was taken", _NOT_CHOSEN
     EXAMPLE = "it is an example, a test or an extra", "Left out as examples, tests or extras: {}. Name one to try it."
     PART = "it is a part of {}, which was left out", ""
-    UNUSED = (
-        "it is a kustomize component or a library chart, and nothing that was taken uses it",
-        "Left out, because nothing that was taken includes them: {}.",
-    )
-    UNLISTED = (
-        "it lies in a kustomize folder, and no kustomization lists it",
-        "Left out, because nothing that was taken includes them: {}.",
-    )
+    UNUSED = "it is a kustomize component or a library chart, and nothing that was taken uses it", _NOT_INCLUDED
+    UNLISTED = "it lies in a kustomize folder, and no kustomization lists it", _NOT_INCLUDED
     PACKAGED = "it is a packaged chart", "A packaged chart is read only if you name it: {}."
     NOT_ENTERED = (
         "it is hidden, holds installed packages, or links to a folder above",
@@ -92,21 +78,22 @@ class Account:
         self.refusals: list[UsageError] = []
         self.remarks: list[str] = []
         """Notes that are not about a path that was left out."""
-        self._files: dict[Path, InputFile] = {}
+        self._files: dict[Path, str] = {}
         self._notes: dict[Path, str] = {}
 
     def was_read(self, path: Path) -> None:
-        self._files[path] = InputFile(str(path))
+        self._files[path] = ""
         self._notes.pop(path, None)
 
     def leave_out(self, path: Path, reason: Reason, about: object = "") -> None:
         """Records the reason, unless the path is accounted for. `about` fills the gap in the reason's words."""
         if path not in self._files:
-            self._files[path] = InputFile(str(path), reason.words.format(about))
+            self._files[path] = reason.words.format(about)
             self._notes[path] = reason.note
 
-    def files(self) -> list[InputFile]:
-        return [self._files[path] for path in sorted(self._files)]
+    def files(self) -> dict[str, str]:
+        """Returns why each path was left out, or "" if it was read."""
+        return {str(path): self._files[path] for path in sorted(self._files)}
 
     def notes(self) -> list[str]:
         # Few paths are named in a note, and those near the top of a repository matter most.

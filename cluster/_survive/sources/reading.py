@@ -19,10 +19,9 @@ from cluster._survive.phrases import listed
 from cluster._survive.refusals import refuse_all
 from cluster._survive.sources import charts, exported, kustomizations
 from cluster._survive.sources.charts import Helm
-from cluster._survive.sources.choice import choose
+from cluster._survive.sources.choice import Choice
 from cluster._survive.sources.installations import Form, is_for_production
 from cluster._survive.sources.left_out import Account
-from cluster._survive.sources.left_out import InputFile as InputFile
 from cluster._survive.sources.manifest_files import Reading, read_named
 from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.sources.variants import Identity, identity_of
@@ -44,7 +43,7 @@ class Sources:
     release: str = ""
     notes: list[str] = field(default_factory=list)
     """Sentences about what was chosen and what was left out."""
-    files: list[InputFile] = field(default_factory=list)
+    files: dict[str, str] = field(default_factory=dict)
     """Each YAML or JSON file outside of charts, each chart and kustomize folder, and each folder not entered."""
     deleted_hooks: list[Manifest] = field(default_factory=list)
     """The objects that helm makes for an installation and deletes again, unless the application has their like."""
@@ -64,7 +63,7 @@ class Sources:
         reader.check_use_of_helm()
         account = reader.account
         self.manifests[:] = [manifest for reading in reader.readings for manifest in reading.manifests]
-        self.files[:] = account.files()
+        self.files.update(account.files())
         self._learn_secrets(is_refused=bool(account.refusals))
         for file, warnings in reader.warnings.items():
             manifests.warn(list(map(self.output.error, warnings)), str(file))
@@ -80,9 +79,8 @@ class Sources:
         return found
 
     def _learn_secrets(self, *, is_refused: bool) -> None:
-        paths = [file.path for file in self.files]
         values = charts.files_of_values(self.values)
-        self.output.secrets.add_names(filter(os.path.exists, [*self.paths, *paths, *values]))
+        self.output.secrets.add_names(filter(os.path.exists, [*self.paths, *self.files, *values]))
         objects = [manifest.object for manifest in self.manifests]
         # The descriptions in a definition speak of tokens, and hold none.
         self.output.secrets.add([obj for obj in objects if obj["kind"] != DEFINITION])
@@ -90,7 +88,7 @@ class Sources:
         for chart in self.charts:
             self.output.learn_chart(Path(chart))
         if is_refused:  # an error may quote a file that gave no objects
-            self.output.learn_files([*self.paths, *paths])
+            self.output.learn_files([*self.paths, *self.files])
 
     def _check_options(self) -> None:
         if wrong := formats.dns_label(self.namespace):  # else every file would seem broken
@@ -162,9 +160,9 @@ class _Reader:
 
     def _add_folder(self, folder: Path) -> None:
         helm = replace(self._helm, values=(), settings=()) if self._has_named_chart else self._helm
-        chosen = choose(folder, helm, self.account)
-        self._failures_of_charts += chosen.failures
-        for piece in chosen.pieces:
+        pieces, failures = Choice(folder, helm, self.account).make()
+        self._failures_of_charts += failures
+        for piece in pieces:
             self._take(piece.path, piece.reading)
             if piece.installation.form is Form.CHART:
                 self._found_charts.append(piece.path)

@@ -17,7 +17,7 @@ from cluster._kubernetes.api.version import RELEASE
 from cluster._kubernetes.apiserver.rest.discovery import BUILT_IN_DISCOVERY
 from cluster._survive.sources import rendering, running_cluster
 from cluster._survive.sources.choice import MOST_RENDERED
-from cluster._survive.sources.reading import InputFile, Sources
+from cluster._survive.sources.reading import Sources
 from tests.cluster.survive.applications import deployment, service
 from tests.kubernetes_binaries import require_kubernetes
 
@@ -48,7 +48,7 @@ def read(*paths, **options):
     found = [manifest.object for manifest in sources.read()]
     objects = {f"{obj['kind']}/{obj['metadata']['name']}": obj for obj in found}
     assert len(objects) == len(found)
-    return objects, {file.path: file.left_out for file in sources.files if file.left_out}
+    return objects, {path: why for path, why in sources.files.items() if why}
 
 
 def refusal(*paths, **options):
@@ -133,13 +133,13 @@ def test_every_file_is_accounted_for():
     os.mkfifo("k8s/pipe.yaml")
     sources = Sources(["k8s"])
     sources.read()
-    assert sources.files == [
-        InputFile("k8s/.github", "it is hidden or holds installed packages, and has no manifest"),
-        InputFile("k8s/answer", "Capstan has written it"),
-        InputFile("k8s/app.yaml", ""),
-        InputFile("k8s/package.json", "it is no manifest"),
-        InputFile("k8s/pipe.yaml", "it cannot be read"),
-        InputFile("k8s/shop-1.0.0.tgz", "it is a packaged chart"),
+    assert list(sources.files.items()) == [
+        ("k8s/.github", "it is hidden or holds installed packages, and has no manifest"),
+        ("k8s/answer", "Capstan has written it"),
+        ("k8s/app.yaml", ""),
+        ("k8s/package.json", "it is no manifest"),
+        ("k8s/pipe.yaml", "it cannot be read"),
+        ("k8s/shop-1.0.0.tgz", "it is a packaged chart"),
     ]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.application import placement
-from cluster._survive.application.model import BATCH_KINDS, BUDGET, Application, Ref, Workload
+from cluster._survive.application.model import BATCH_KINDS, BUDGET, Application, Ref
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.replicas import DOUBLES, SEVERAL_COPIES, second_replica, why_not_two
@@ -20,22 +20,13 @@ _LEAST_FOR_A_QUORUM = 3
 _SLOWER = "Drains then take longer, and wait while one of these pods is not ready."
 
 
-def covered_by(application: Application, budget: Object) -> list[Ref]:
-    return application.behind(Ref.of(budget))
-
-
 def _allowed(application: Application, budget: Object) -> int:
     """Returns how many of its pods the budget lets go at one time, if all are healthy."""
-    covered = filter(None, map(application.workloads.get, covered_by(application, budget)))
+    covered = filter(None, map(application.workloads.get, application.behind(Ref.of(budget))))
     pods, spec = sum(workload.replicas for workload in covered), budget["spec"]
     if "maxUnavailable" in spec:
         return views.int_or_percent(spec["maxUnavailable"], pods, round_up=True)
     return pods - views.int_or_percent(spec.get("minAvailable", 0), pods, round_up=True)
-
-
-def forbids_evictions(application: Application, workload: Workload) -> bool:
-    budgets = application.budgets(workload)
-    return len(budgets) > 1 or any(_allowed(application, budget) < 1 for budget in budgets)
 
 
 def _limit_of(budget: Object) -> str:
@@ -48,7 +39,7 @@ def _one_at_a_time(it: Subject, budget: Object) -> Object:
 
 
 def _why_not_change(it: Subject, budget: Object) -> str:
-    if covered_by(it.application, budget) != [it.ref]:
+    if it.application.behind(Ref.of(budget)) != [it.ref]:
         return "the budget covers other pods too"
     return ""
 
@@ -132,7 +123,9 @@ class BlockingBudget(Kind):
     ends_a_stall = True
 
     def blocked(self, case: Case) -> bool:
-        return case.fault.progress == "drain" and forbids_evictions(case.setup.application, case.workload)
+        budgets = case.setup.application.budgets(case.workload)
+        forbids_evictions = len(budgets) > 1 or any(_allowed(case.setup.application, each) < 1 for each in budgets)
+        return case.fault.progress == "drain" and forbids_evictions
 
     def account(self, it: Subject) -> Account:
         first, *others = it.application.budgets(it.workload)
@@ -159,8 +152,7 @@ class BlockingBudget(Kind):
         if why := why_not_two(it):
             return Mend.withheld(advice, why)
         patches = (_one_at_a_time(it, budget), *second_replica(it))
-        cost = DOUBLES
-        return Mend(advice, patches, SEVERAL_COPIES, cost, guards=("rollout",), adds_pods=True)
+        return Mend(advice, patches, SEVERAL_COPIES, DOUBLES, guards=("rollout",), adds_pods=True)
 
 
 class BudgetCannotCount(Kind):
@@ -175,7 +167,8 @@ class BudgetCannotCount(Kind):
         return case.fault.progress == "drain" and has_given_up
 
     def _uncounted(self, it: Subject, budget: Object) -> list[Ref]:
-        return [ref for ref in covered_by(it.application, budget) if ref.kind in (*BATCH_KINDS, "DaemonSet", "Pod")]
+        covered = it.application.behind(Ref.of(budget))
+        return [ref for ref in covered if ref.kind in (*BATCH_KINDS, "DaemonSet", "Pod")]
 
     def account(self, it: Subject) -> Account:
         budget = it.application.budgets(it.workload)[0]

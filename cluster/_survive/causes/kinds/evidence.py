@@ -14,7 +14,7 @@ from cluster._survive.application.setup import LAG, Setup
 from cluster._survive.application.statefulness import Nature, nature_of
 from cluster._survive.trials import stalls
 from cluster._survive.trials.faults import FAULTS, Fault
-from cluster._survive.trials.observation import Observation, PodLife, Request, Warned
+from cluster._survive.trials.observation import Observation, PodLife, Request
 
 SLACK = 0.5
 """Seconds by which the observer may see a change later than it happened."""
@@ -99,16 +99,9 @@ class Case:
     def nature(self) -> Nature | None:
         return nature_of(self.setup.application, self.workload)
 
-    @property
-    def is_stuck(self) -> bool:
-        return stalls.is_stuck(self.seen, self.workload.ref)
-
-    @property
-    def warning(self) -> Warned | None:
-        return stalls.why_stuck(self.seen, self.workload.ref)
-
     def is_stuck_for(self, reason: str) -> bool:
-        return self.warning is not None and self.warning.reason == reason
+        warning = stalls.why_stuck(self.seen, self.workload.ref)
+        return warning is not None and warning.reason == reason
 
     def ended_early(self, pod: PodLife, container: Object) -> bool:
         """Returns whether a container of a deleted pod ended before the proxies could know of the deletion."""
@@ -137,10 +130,6 @@ class Call:
     requests: Sequence[Request]
     stayed_behind: bool
     is_left_broken: bool
-
-    @property
-    def is_withheld(self) -> bool:
-        return self.caller.fault.withholds
 
     @property
     def _kept_pods(self) -> list[PodLife]:

@@ -6,13 +6,12 @@ from typing import ClassVar
 
 from cluster._survive.application.model import Ref, notices_hangs
 from cluster._survive.causes.kinds.evidence import Call, Case
-from cluster._survive.causes.kinds.kind import Account, Kind, Mend
+from cluster._survive.causes.kinds.kind import Account, Kind
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.trials.timer_phases import UNTIL_NODE_IS_LOST
 
 _NAME_SERVERS = Ref("Deployment", "kube-system", "kube-dns")
 _RETRIES = "Only retries in the clients hide that."
-_REPORT = "`capstan run` with its scenario gives a report, which has the failures, the Events and the pods' logs."
 
 
 class _Inherent(Kind):
@@ -20,13 +19,9 @@ class _Inherent(Kind):
 
     category = "inherent"
     sentence: ClassVar[str]
-    advice: ClassVar[str] = ""
 
     def account(self, it: Subject) -> Account:
         return Account(self.sentence.format(name=it.name, called=it.called))
-
-    def mend(self, it: Subject) -> Mend:
-        return Mend(self.advice)
 
 
 class NodeTimeout(_Inherent):
@@ -66,7 +61,7 @@ class NeedsDependency(_Inherent):
     sentence = "{name} needs {called} for its answers."
 
     def misled(self, call: Call) -> bool:
-        return call.is_withheld
+        return call.caller.fault.withholds
 
 
 class NeedsDns(_Inherent):
@@ -107,12 +102,10 @@ class Unexplained(Kind):
     key = "unexplained"
     trait = "failures without a known cause"
     category = "unexplained"
+    advice = "`capstan run` with its scenario gives a report, which has the failures, the Events and the pods' logs."
 
     def account(self, it: Subject) -> Account:
         return Account(f"Requests to {it.title} failed, and no known cause explains that.", it.ref)
-
-    def mend(self, it: Subject) -> Mend:
-        return Mend(_REPORT)
 
 
 class Stalled(Unexplained):

@@ -101,6 +101,7 @@ class Kind:
     key: ClassVar[str]
     trait: ClassVar[str]
     category: ClassVar[Category] = "flaw"
+    advice: ClassVar[str] = ""
     gain: ClassVar[str] = ""
     ends_a_stall: ClassVar[bool] = False
 
@@ -128,4 +129,4 @@ class Kind:
         raise NotImplementedError
 
     def mend(self, it: Subject) -> Mend:
-        return Mend("")
+        return Mend(self.advice)

@@ -161,7 +161,9 @@ class LongGracePeriod(Kind):
         grace = it.workload.grace_period(it.container.get("livenessProbe"))
         sentence = f"A pod of {it.title} that hangs is restarted only after its grace period of {grace} s, which "
         sentence += "is longer than the run has waited."
-        return Account(sentence, it.ref, f"{it.workload.pod_path}.terminationGracePeriodSeconds")
+        is_of_probe = it.container.get("livenessProbe", {}).get("terminationGracePeriodSeconds") is not None
+        holder = it.path("livenessProbe") if is_of_probe else it.workload.pod_path
+        return Account(sentence, it.ref, f"{holder}.terminationGracePeriodSeconds")
 
     def mend(self, it: Subject) -> Mend:
         advice = "Give the liveness probe a shorter terminationGracePeriodSeconds of its own."
@@ -174,7 +176,7 @@ class LivenessAsksDependency(Kind):
     gain = "no pod was restarted any more"
 
     def misled(self, call: Call) -> bool:
-        return call.is_withheld and call.was_killed_by_probe
+        return call.caller.fault.withholds and call.was_killed_by_probe
 
     def account(self, it: Subject) -> Account:
         sentence = f"The liveness probe of {it.title} fails without {it.called}, so the kubelet restarts healthy pods."

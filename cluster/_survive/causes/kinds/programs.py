@@ -5,20 +5,16 @@ from __future__ import annotations
 from typing import ClassVar
 
 from cluster._survive.causes.kinds.evidence import Call
-from cluster._survive.causes.kinds.kind import Account, Kind, Mend
+from cluster._survive.causes.kinds.kind import Account, Kind
 from cluster._survive.causes.kinds.subject import Subject
 
 
 class _InProgram(Kind):
     deed: ClassVar[str]
     """The rest of the sentence that begins "The program of X". {} stands for the dependency."""
-    advice: ClassVar[str]
 
     def account(self, it: Subject) -> Account:
         return Account(f"The program of {it.title} {self.deed.format(it.called)}.", it.ref, it.path("image"))
-
-    def mend(self, it: Subject) -> Mend:
-        return Mend(self.advice)
 
 
 class CallWithoutTimeout(_InProgram):
@@ -41,7 +37,7 @@ class EndsWithoutDependency(_InProgram):
     advice = "Let it keep running and try again, since each restart waits longer than the last."
 
     def misled(self, call: Call) -> bool:
-        return call.is_withheld and call.was_restarted and not call.was_killed_by_probe
+        return call.caller.fault.withholds and call.was_restarted and not call.was_killed_by_probe
 
 
 class AddressResolvedOnce(_InProgram):

@@ -32,11 +32,10 @@ class Subject:
         self.setup = setup
         self.application = setup.application
         self.ref = ref
-        self.other = other or ref
         self.workload = self.application.workloads[ref]
         self.title = self.application.title_of(ref)
         self.name = self.application.name_of(ref)
-        self.called = self.application.name_of(self.other)
+        self.called = self.application.name_of(other or ref)
         self.container, self.port = setup.server_of(self.workload)
         self.nature = nature_of(self.application, self.workload)
 
@@ -83,10 +82,9 @@ class Subject:
             return self.patch(spec)
         return self.patch({**spec, "template": {"spec": pod}})
 
-    def container_patch(self, fields: Object, container: Object | None = None) -> Object:
-        container = container or self.container
-        where = "containers" if container in self.workload.containers else "initContainers"
-        return self.pod_patch({where: [{"name": container["name"], **fields}]})
+    def container_patch(self, fields: Object) -> Object:
+        where = "containers" if self.container in self.workload.containers else "initContainers"
+        return self.pod_patch({where: [{"name": self.container["name"], **fields}]})
 
     def _spread_keys(self) -> list[str]:
         return [given["topologyKey"] for given in self.workload.pod.get("topologySpreadConstraints") or ()]
