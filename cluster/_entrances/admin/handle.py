@@ -477,7 +477,7 @@ class AsyncCluster:
         """Breaks the application in this cluster of processes for some minutes, as `capstan survive --cluster` does.
 
         The arguments are those of `capstan.survive`. `on_progress` is called in another thread."""
-        from cluster._survive.command.background import survive_in_cluster
+        from cluster._survive.command.request import survive_in_cluster
 
         if not isinstance(self._running.live, LiveContext):
             remedy = 'give the manifests to capstan.survive(PATH, world="sim"), which simulates clusters of its own'

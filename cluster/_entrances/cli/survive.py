@@ -14,7 +14,7 @@ from cluster._base.program import program
 from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import output as out
 from cluster._survive.application.options import FAIL_ON
-from cluster._survive.command.answer_files import JSON, MARKDOWN, PAGE, SARIF
+from cluster._survive.command.answer import JSON, MARKDOWN, PAGE, SARIF
 from cluster._survive.command.request import survive
 from cluster._survive.command.settings import NAME, schema
 from cluster._survive.report.formats import json_data, terminal

@@ -41,7 +41,7 @@ from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
-from cluster._survive.command.background import survive_in_cluster
+from cluster._survive.command.request import survive_in_cluster
 from cluster._survive.report.harm_text import step_text
 from cluster._survive.report.result import Survival
 from cluster._survive.sources.own_files import ANSWER

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.formats import FIELD, check_format
-from cluster._survive.command.answer_files import JSON
+from cluster._survive.command.answer import JSON
 from cluster._survive.report.harm_text import MARK
 from cluster._survive.report.result import FORMAT
 from cluster._survive.trials.faults import FAULTS

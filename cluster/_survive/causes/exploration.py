@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -46,7 +46,9 @@ class Explorer:
         while batch := self._plan(setup, waiting, suffix):
             for trial, seen in self._bench.perform(batch):
                 outcomes.append(assess(setup, trial, seen))
-                waiting[trial.fault] = _without(waiting[trial.fault], _dealt_with(trial, seen))
+                struck = trial.workloads if seen.problem else scenarios.struck(trial, seen, fully=True)
+                dealt_with = {trial.workloads[0], *struck}
+                waiting[trial.fault] = [ref for ref in waiting[trial.fault] if ref not in dealt_with]
                 self._report(setup, outcomes[-1], is_proof=bool(suffix))
         outcomes.sort(key=lambda outcome: (list(FAULTS).index(outcome.trial.fault), outcome.trial.name))
         self.notes |= dict.fromkeys(note for outcome in outcomes for note in outcome.notes)
@@ -104,16 +106,6 @@ class Explorer:
 
 def scenario_file(trial: Trial) -> str:
     return f"{trial.name}.yaml"
-
-
-def _without(refs: Collection[Ref], others: Collection[Ref]) -> list[Ref]:
-    return [ref for ref in refs if ref not in others]
-
-
-def _dealt_with(trial: Trial, seen: Observation) -> set[Ref]:
-    if seen.problem:
-        return set(trial.workloads)
-    return {trial.workloads[0], *scenarios.struck(trial, seen, fully=True)}
 
 
 def _availability(setup: Setup, ref: Ref, harm: Harm) -> dict[str, Any]:

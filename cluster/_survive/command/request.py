@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import threading
 import time
@@ -9,6 +10,7 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
+from typing import Any
 
 from cluster._base.address_plan import PRIVATE
 from cluster._base.errors import UsageError
@@ -20,7 +22,7 @@ from cluster._survive.application.intake import take_in
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import Options
 from cluster._survive.application.staging import Stage
-from cluster._survive.command import answer_files, arguments
+from cluster._survive.command import answer, arguments
 from cluster._survive.command.answer import Survival
 from cluster._survive.command.arguments import Arguments
 from cluster._survive.command.settings import NAME
@@ -79,7 +81,7 @@ def survive(
     KeyboardInterrupt here.
 
     Raises UsageError if the application cannot be read, does not start, or has a Service that never answers."""
-    passed = locals() | {"paths": [os.fspath(path) for path in paths]}
+    passed: dict[str, Any] = locals() | {"paths": [os.fspath(path) for path in paths]}
     given = Arguments(**{each.name: passed[each.name] for each in fields(Arguments)})
     output = OutputFilter()
     with output.masking_errors(), ExitStack() as stack:
@@ -106,10 +108,32 @@ def survive(
         notes = _all_notes([*sources.notes, *survival.notes], stated.place, workshop.spoiled)
         survival = output.masked(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
         survival = replace(survival, files_with_secrets=tuple(sorted(output.files_with_secrets)))
-        answer_files.write(survival, folder)
+        answer.write(survival, folder)
         if init:
             given.write_first_settings(survival, found.application, output)
     return Survival.of(survival)
+
+
+async def survive_in_cluster(where: Path, **options: Any) -> Survival:
+    """Returns the answer for the cluster in the folder `where`. `options` are further arguments of `survive`.
+
+    The work has a thread of its own, which also calls `on_progress`. If this is cancelled, it ends only after the fault
+    that is under way has been undone."""
+    cancel = threading.Event()
+
+    def work() -> Survival:
+        try:
+            return survive(on=where.name, directory=where.parent.parent, cancel=cancel, **options)
+        except KeyboardInterrupt:  # in a task, this would end the whole loop
+            raise InterruptedError("survive was interrupted") from None
+
+    done = asyncio.get_running_loop().run_in_executor(None, work)
+    try:
+        return await asyncio.shield(done)
+    except asyncio.CancelledError:
+        cancel.set()
+        await asyncio.gather(done, return_exceptions=True)
+        raise
 
 
 def _all_notes(notes: list[str], settings_file: str, spoiled: int) -> tuple[str, ...]:

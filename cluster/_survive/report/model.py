@@ -26,8 +26,6 @@ class Entry(NamedTuple):
     summary: Mapping[str, str]
     details: Mapping[str, str]
     worst_harm: str
-    ground: str
-    proof: str
     gate: str
 
     def details_with(self, path: Naming, command: Naming) -> dict[str, str]:

@@ -15,6 +15,7 @@ from cluster._survive.sources.own_files import own_files
 
 _API_VERSION = re.compile(rb"""^[\s{-]*["']?apiVersion["']?\s*:""", re.MULTILINE)
 _PACKAGED = re.compile(r"-v?\d+\.\d+\.\d+.*\.tgz$")
+"""`helm package` names its archives like this."""
 _MOST_SEARCHED = 2000
 """The folders that are searched for a manifest below one that is not entered. More would spare a needless note about a
 large node_modules, and would take longer."""

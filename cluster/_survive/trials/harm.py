@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from cluster._base.config import PROFILES
+from cluster._survive.phrases import by_key
 from cluster._survive.trials.observation import Observation, Request
 
 Outcome = Literal["unharmed", "degraded", "down"]
@@ -87,10 +88,8 @@ class Yardstick:
 
 def measure(name: str, seen: Observation, yardstick: Yardstick) -> Harm:
     """Returns the harm to the clients `name`. If they run on several machines, it is that of the worst off."""
-    by_site: dict[str, list[Request]] = {}
-    for request in since_the_fault(seen, name):
-        if request.site not in seen.nodes:  # a client is lost with its node
-            by_site.setdefault(request.site, []).append(request)
+    # A client is lost with its node.
+    by_site = by_key((each.site, each) for each in since_the_fault(seen, name) if each.site not in seen.nodes)
     recovered = name not in seen.given_up
     if any(request.failure for requests in by_site.values() for request in requests):
         by_site = {site: own for site, own in by_site.items() if any(request.failure for request in own)}

@@ -142,12 +142,6 @@ class Observation:
         last = self.requests.get(clients, [])[-5:]
         return [request for request in last if request.share is None or request.due == last[-1].due]
 
-    def pods_by_owner(self) -> dict[Ref, list[PodLife]]:
-        found: dict[Ref, list[PodLife]] = {}
-        for pod in self.pods:
-            found.setdefault(pod.owner, []).append(pod)
-        return found
-
 
 def observe(run: Run) -> Observation:
     faults = run.strikes
@@ -263,8 +257,7 @@ def _unsteady(run: Run) -> Iterator[Ref]:
     last = {Ref(event.kind, *meta.split_key(meta.key_of(event.object))): event for event in run.events}
     for ref, event in last.items():
         if ref.kind in kinds and event.type != "DELETED" and not _is_whole(ref.kind, event.object):
-            owner = _owner(event.object) if meta.controller_of(event.object) else ref
-            yield owner
+            yield _owner(event.object) if meta.controller_of(event.object) else ref
 
 
 def _is_whole(kind: str, obj: Mapping[str, Any]) -> bool:

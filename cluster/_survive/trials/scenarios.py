@@ -16,12 +16,10 @@ from cluster._survive.application.pod_timing import start_delay
 from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import asked_name
-from cluster._survive.phrases import listed
+from cluster._survive.phrases import by_key, listed
 from cluster._survive.trials.faults import FAULTS, Course, Entry, first_answer, is_ready, warm_up
 from cluster._survive.trials.observation import JUDGE, RATE, Observation
 
-FIRST = "first"
-"""The name of the run without faults."""
 _BACK_OFF = 30.0
 """Seconds for which a kubelet may hold back a container that has ended several times."""
 _KEPT_CLIENTS, _KEPT_RATE = 3, 2.0
@@ -68,10 +66,10 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
 
     # First every port has to take connections. A program may need a little longer until it has its dependencies.
     timeline = [answering(-1, 30.0), answering(0, 6.0)]
-    document = _document(setup, FIRST, "Every Service answers", clients, timeline, fast=False)
+    document = _document(setup, "first", "Every Service answers", clients, timeline, fast=False)
     # Its report says why a Service does not answer.
     return Trial(
-        FIRST, "", "nothing is broken", (), with_requests(document, rate=1.0), setup.is_running, setup.stage.file
+        "first", "", "nothing is broken", (), with_requests(document, rate=1.0), setup.is_running, setup.stage.file
     )
 
 
@@ -262,8 +260,7 @@ def struck(trial: Trial, seen: Observation, *, fully: bool = False) -> set[Ref]:
 def _fullest(seen: Observation, *, by_zone: bool) -> dict[Ref, list[str]]:
     """Returns, in the order of their names, the nodes or zones that had most of each workload's pods."""
     found = {}
-    for owner, pods in seen.pods_by_owner().items():
-        nodes = (pod.node for pod in pods if pod.is_serving(seen.since))
-        if counts := Counter(seen.zones.get(node, "") if by_zone else node for node in nodes):
-            found[owner] = sorted(place for place, count in counts.items() if count == max(counts.values()))
+    for owner, nodes in by_key((pod.owner, pod.node) for pod in seen.pods if pod.is_serving(seen.since)).items():
+        counts = Counter(seen.zones.get(node, "") if by_zone else node for node in nodes)
+        found[owner] = sorted(place for place, count in counts.items() if count == max(counts.values()))
     return found

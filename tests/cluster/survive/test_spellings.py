@@ -8,8 +8,11 @@ from cluster._survive.application.calls import named_services
 from cluster._survive.application.options import Options
 from cluster._survive.application.pod_timing import lost_node_toleration, start_delay, stop_delay
 from cluster._survive.application.request_kinds import candidates, choose_services
-from cluster._survive.application.staging import stage_for
+from cluster._survive.application.setup import Setup
+from cluster._survive.application.staging import Stage, stage_for
 from cluster._survive.application.statefulness import nature_of
+from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.causes.kinds.subject import Subject
 from tests.cluster.survive.applications import HASTY, application, budget, deployment, inside, obj, service, survive
 
 
@@ -163,3 +166,12 @@ def test_a_selector_selects_in_its_own_namespace_in_every_form(selector):
 def test_a_workload_without_replicas_explains_no_service_of_another_namespace():
     elsewhere = application(service(), *inside("other", deployment(replicas=0)))
     assert choose_services(elsewhere, ()) == choose_services(application(service()), ())
+
+
+@pytest.mark.parametrize(
+    ("own", "holder"), [({}, "spec.template.spec"), ({"terminationGracePeriodSeconds": 3600}, "livenessProbe")]
+)
+def test_a_long_grace_period_is_placed_at_the_field_that_decides_it(own, holder):
+    app = application(deployment(container={"livenessProbe": {"httpGet": {"port": 80}, **own}}))
+    it = Subject(Setup(app, Stage(6, ()), Options()), *app.workloads)
+    assert CAUSES["long-grace-period"].account(it).path.endswith(f"{holder}.terminationGracePeriodSeconds")

@@ -17,6 +17,7 @@ UNCOUNTED = "CalculateExpectedPodCountFailed"
 """The reason of the Event with which a budget gives up."""
 _NO_JOBS = {"key": "job-name", "operator": "DoesNotExist"}
 _LEAST_FOR_A_QUORUM = 3
+_SHARED = "the budget covers other pods too"
 _SLOWER = "Drains then take longer, and wait while one of these pods is not ready."
 
 
@@ -36,12 +37,6 @@ def _limit_of(budget: Object) -> str:
 def _one_at_a_time(it: Subject, budget: Object) -> Object:
     old = dict.fromkeys(budget["spec"].keys() & {"minAvailable"})
     return it.patch(old | {"maxUnavailable": 1}, Ref.of(budget))
-
-
-def _why_not_change(it: Subject, budget: Object) -> str:
-    if it.application.behind(Ref.of(budget)) != [it.ref]:
-        return "the budget covers other pods too"
-    return ""
 
 
 def _without_jobs(selector: Object) -> Object:
@@ -100,8 +95,8 @@ class NoDisruptionBudget(Kind):
     def mend(self, it: Subject) -> Mend:
         advice = "Let a PodDisruptionBudget allow one eviction at a time."
         for budget in it.application.budgets(it.workload):
-            if why := _why_not_change(it, budget):
-                return Mend.withheld(advice, why)
+            if it.application.behind(Ref.of(budget)) != [it.ref]:
+                return Mend.withheld(advice, _SHARED)
             return Mend(advice, (_one_at_a_time(it, budget),), cost=_SLOWER, guards=_guards(it))
         selector = _own_selector(it)
         if selector is None:
@@ -142,8 +137,8 @@ class BlockingBudget(Kind):
         advice = "Allow one eviction at a time, unless a person is meant to decide when these pods move."
         if it.nature and it.workload.replicas < _LEAST_FOR_A_QUORUM:
             return Mend.withheld(advice, f"{it.nature.sign}, and may not work with one pod less")
-        if why := _why_not_change(it, budget):
-            return Mend.withheld(advice, why)
+        if it.application.behind(Ref.of(budget)) != [it.ref]:
+            return Mend.withheld(advice, _SHARED)
         if it.workload.replicas > 1:
             cost = f"During a drain, {it.workload.replicas - 1} of the {it.workload.replicas} pods carry the load."
             condition = "Its members keep their data and go on serving while one is away." if it.nature else ""

@@ -90,11 +90,6 @@ class Case:
             return self.is_emptied
         return len(self.serving(self.seen.since)) <= 1
 
-    @property
-    def is_alone(self) -> bool:
-        """Whether its only pod was struck, and nothing else could answer."""
-        return self.workload.replicas == 1 and self.had_no_pod
-
     @cached_property
     def nature(self) -> Nature | None:
         return nature_of(self.setup.application, self.workload)

@@ -24,7 +24,7 @@ _OVERLAP = (
 
 
 def _lost_its_only_pod(case: Case) -> bool:
-    if not case.is_alone or case.workload.ref.kind == "Pod":
+    if case.workload.replicas != 1 or not case.had_no_pod or case.workload.ref.kind == "Pod":
         return False
     if case.fault_name == "upgrade":  # it has evicted the pods beside this one too
         return False

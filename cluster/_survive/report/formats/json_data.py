@@ -90,10 +90,10 @@ def _finding(entry: Entry) -> dict[str, Any]:
         "isFlaw": finding.is_flaw,
         "isFatal": finding.is_fatal,
         "assumes": list(finding.assumes),
-        "groundText": entry.ground,
+        "groundText": entry.details["Ground"],
         "mendGround": finding.mend_ground,
         "incidents": list(map(_incident, finding.incidents)),
-        "proof": finding.proof and _proof(finding.proof, entry.proof),
+        "proof": finding.proof and _proof(finding.proof, entry.details["Proof"]),
         "standing": entry.standing and entry.standing.word,
         "fails": entry.standing and entry.standing.fails,
     }

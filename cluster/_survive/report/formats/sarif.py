@@ -32,7 +32,7 @@ def _rule(cause: str) -> dict[str, Any]:
 
 def _result(survival: Survival, entry: Entry, locate: Locate) -> dict[str, Any]:
     finding, standing = entry.finding, entry.standing
-    text = " ".join(filter(None, (finding.sentence, entry.worst_harm, finding.advice, entry.ground)))
+    text = " ".join(filter(None, (finding.sentence, entry.worst_harm, finding.advice, entry.details["Ground"])))
     result: dict[str, Any] = {
         "ruleId": finding.cause,
         "level": _level(survival, finding, standing),

@@ -24,23 +24,21 @@ def entries_of(survival: Survival) -> list[Entry]:
 
 def _entry(survival: Survival, finding: Finding, standing: Standing | None) -> Entry:
     harms = _harm_sentences(finding.incidents) if finding.incidents else [""]
-    ground = ground_text(survival, finding.ground, finding.assumes)
-    proof = _proof_text(finding.proof, finding) if finding.proof else ""
     gate = _standing_text(standing, survival.gate) if standing and survival.gate else ""
     lines = {
         "Where": ", ".join(filter(None, (_place_text(finding), finding.object, finding.field))),
         "Harm": " ".join(harms),
         "Event": finding.event,
-        "Ground": ground,
+        "Ground": ground_text(survival, finding.ground, finding.assumes),
         "Repeat": finding.incidents[0].scenario if finding.incidents else "",
         "Mend" if finding.is_flaw else "Advice": ours(finding.advice),
         "Patch": finding.patch,
         "Only if": finding.condition,
         "Cost": finding.cost,
-        "Proof": proof,
+        "Proof": _proof_text(finding.proof, finding) if finding.proof else "",
     }
     details = {label: text for label, text in lines.items() if text}
-    return Entry(finding, standing, _summary([finding], standing), details, harms[0], ground, proof, gate)
+    return Entry(finding, standing, _summary([finding], standing), details, harms[0], gate)
 
 
 def _incident_text(incident: Incident, patches: str) -> str:
