@@ -109,12 +109,9 @@ def _refusal(reading: Reading, mistake: Mistake) -> UsageError:
 
 def _calls(setup: Setup, seen: Observation) -> dict[Ref, frozenset[Ref]]:
     owners = {pod.name: pod.owner for pod in seen.pods if pod.owner in setup.application.workloads}
-    calls: dict[Ref, frozenset[Ref]] = {}
-    for contact in seen.contacts:
-        caller, called = owners.get(contact.source), owners.get(contact.pod)
-        if caller and called and caller != called:
-            calls[caller] = calls.get(caller, frozenset()) | {called}
-    return calls
+    pairs = ((owners.get(contact.source), owners.get(contact.pod)) for contact in seen.contacts)
+    calls = by_key((caller, called) for caller, called in pairs if caller and called and caller != called)
+    return {caller: frozenset(called) for caller, called in calls.items()}
 
 
 def _start_times(setup: Setup, ways: Ways, seen: Observation) -> dict[Ref, float]:

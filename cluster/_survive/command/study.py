@@ -70,8 +70,7 @@ def study(
 
     untried, workloads = coverage.untried_faults(rows, obstacles), coverage.workloads_of(first)
     roles = entrances.roles_of(setup)
-    stated = {application.services[ref].name: options.stated(ref).within for ref in setup.questions}
-    limits = {name: within or options.within for name, within in stated.items()}
+    limits = _stated_limits(setup)
     survival = Survival(
         options.world,
         options.within,
@@ -88,12 +87,17 @@ def study(
         workloads=workloads,
         left_down=tuple(application.services[ref].name for ref in prover.left_down()),
         roles=roles,
-        threats=entrances.threats_to(roles, found, options.world, limits),
+        threats=entrances.threats_to(roles, found, options.world, dict.fromkeys(roles, options.within) | limits),
         diff=diff,
-        limits={name: within for name, within in stated.items() if within},
+        limits=limits,
     )
     made = {key: assumption for key, assumption in grounds.assumptions(setup).items() if key in survival.assumes}
     return replace(survival, assumptions=made, gate=gate_for(survival, options, baseline))
+
+
+def _stated_limits(setup: Setup) -> dict[str, float]:
+    stated = {setup.application.services[ref].name: setup.options.stated(ref).within for ref in setup.questions}
+    return {name: within for name, within in stated.items() if within}
 
 
 def _fitting(setup: Setup, fault: str) -> list[Ref]:

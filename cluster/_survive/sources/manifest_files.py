@@ -232,8 +232,7 @@ def _is_for_tool(obj: Object) -> bool:
 
 
 def _has_placeholder_in_name(obj: Object) -> bool:
-    metadata = dict_or_empty(obj.get("metadata"))
-    return any(_PLACEHOLDER.search(str(metadata.get(name, ""))) for name in ("name", "namespace"))
+    return any(_PLACEHOLDER.search(str(field_at(obj, "metadata").get(name, ""))) for name in ("name", "namespace"))
 
 
 def _fails_at_placeholder(found: Manifest) -> bool:
