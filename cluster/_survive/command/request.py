@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -81,8 +81,32 @@ def survive(
     KeyboardInterrupt here.
 
     Raises UsageError if the application cannot be read, does not start, or has a Service that never answers."""
-    passed: dict[str, Any] = locals() | {"paths": [os.fspath(path) for path in paths]}
-    given = Arguments(**{each.name: passed[each.name] for each in fields(Arguments)})
+    given = Arguments(
+        paths=[os.fspath(path) for path in paths],
+        on=on,
+        world=world,
+        urls=urls,
+        within=within,
+        timeout=timeout,
+        strict=strict,
+        faults=faults,
+        skip=skip,
+        namespace=namespace,
+        values=values,
+        settings=settings,
+        seed=seed,
+        jobs=jobs,
+        pod_network=pod_network,
+        zones=zones,
+        nodes=nodes,
+        start_times=start_times,
+        release=release,
+        fail_on=fail_on,
+        entrances=entrances,
+        judge=judge,
+        outside=outside,
+        dask=dask,
+    )
     output = OutputFilter()
     with output.masking_errors(), ExitStack() as stack:
         output.secrets.add(given.paths, given.values, given.outside, dask)  # each may be an address with a password
