@@ -253,7 +253,7 @@ def _warnings(run: Run, pods: Mapping[str, PodLife]) -> Iterator[Warned]:
 def _unsteady(run: Run) -> Iterator[Ref]:
     if "steady" not in run.meta.phases or "timeline" in run.meta.phases:
         return
-    kinds = ("Deployment", "StatefulSet", "ReplicaSet", "DaemonSet", "Pod")
+    kinds = ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController", "DaemonSet", "Pod")
     last = {Ref(event.kind, *meta.split_key(meta.key_of(event.object))): event for event in run.events}
     for ref, event in last.items():
         if ref.kind in kinds and event.type != "DELETED" and not _is_whole(ref.kind, event.object):

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from cluster._experiments.history.run import ObjectEvent
-from cluster._survive.trials.observation import _lost_by_chance
+from cluster._survive.trials.observation import _lost_by_chance, _unsteady
 
 
 def change(name, ready):
@@ -24,3 +24,10 @@ def change(name, ready):
 def test_a_node_that_is_lost_beside_the_struck_one_is_a_problem(changes, named):
     run = SimpleNamespace(meta=SimpleNamespace(profile="fast"), events=[change(*each) for each in changes])
     assert _lost_by_chance(run, frozenset({"a"})).partition(" ")[0] == named
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "ReplicationController"])
+def test_a_workload_that_could_create_no_pod_has_not_started(kind):
+    workload = {"metadata": {"namespace": "default", "name": "web"}, "spec": {"replicas": 1}}
+    run = SimpleNamespace(meta=SimpleNamespace(phases=["steady"]), events=[ObjectEvent(0.0, kind, "ADDED", workload)])
+    assert list(_unsteady(run)) == [(kind, "default", "web")]
