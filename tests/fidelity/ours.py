@@ -30,7 +30,7 @@ from cluster._survive.trials.observation import observe
 from nodes._kubelet import component
 from nodes._runtime.stages import ContainerRun, ImageBehaviour
 from tests.cluster.survive.applications import application
-from tests.fidelity.applications import CRASH_AFTER, WITHOUT_NODES, WORKERS, ZONES
+from tests.fidelity.applications import CRASH_AFTER, WORKERS, ZONES
 from tests.fidelity.cells import Measured
 from tests.fidelity.images import build_images
 from tests.fidelity.orders import stories
@@ -38,10 +38,15 @@ from tests.fidelity.orders import stories
 _SIMULATED_TOGETHER, _RUN_TOGETHER = 8, 14
 """The applications of one cluster. All are struck at once, and two cores start no more real pods without delay."""
 _CLUSTERS_PER_CORE = 2
+UNTIL_BOUND = 9.3
+"""The median of the seconds from an upgrade's eviction to the binding of a new pod, in the kept runs. It is less than
+the time of their cordon, because they evict only when their clients have been answered."""
 _as_long_as_measured = mock.patch(
-    "cluster._survive.trials.faults.time_without_nodes", mock.Mock(return_value=WITHOUT_NODES)
+    "cluster._survive.trials.faults.time_without_nodes", mock.Mock(return_value=UNTIL_BOUND)
 )
 """`survive` lets each workload wait for its own hook in an upgrade, while the real runs let all wait equally long."""
+_with_all_events = mock.patch("cluster._kubernetes.client.events._ROUTINE", ())
+"""`survive` leaves out some Events whose order is compared here."""
 
 
 def in_the_simulator(applications, faults):
@@ -55,6 +60,7 @@ def _batches(applications, size):
 
 
 @_as_long_as_measured
+@_with_all_events
 def simulated(applications, faults, seed=0):
     """A scenario cannot state that a program crashes or ignores SIGTERM, so the kubelets are given that directly."""
     objects, stages = [], {}

@@ -1,6 +1,7 @@
 """The simulator's cells agree with those that were measured on Kubernetes."""
 
 import re
+from statistics import median
 
 import pytest
 
@@ -28,6 +29,17 @@ def test_a_few_applications_have_the_class_and_the_duration_of_kubernetes(fault)
 def test_a_program_that_crashes_during_its_post_start_hook_is_down_as_on_kubernetes():
     (comparison,) = compared(2, draw(2, 19)[18:], ["delete"])
     assert (comparison.ours.outcome, comparison.has_duration) == ("down", True)
+    assert {"Event Scheduled", "Event Created", "Event Started"} <= comparison.ours.stories["new"][0].keys()
+
+
+@pytest.mark.parametrize("kept", [2, 3])
+def test_our_upgrade_is_without_nodes_for_as_long_as_the_kept_ones(kept):
+    def until_bound(old, new):
+        return min(story["pod bound"] for story in new) - min(story["pod deleted"] for story in old)
+
+    real = cells.load(cells.file_of(cells.RELEASE, kept), draw(kept, 40))
+    waits = [until_bound(**cell.stories) for cell in real if cell.fault == "upgrade"]
+    assert round(median(waits), 1) == ours.UNTIL_BOUND
 
 
 @pytest.mark.timeout(2400)
