@@ -140,6 +140,12 @@ def test_what_needs_the_routine_is_refused(fields, said):
         scenario(**fields)
 
 
+def test_the_remedy_for_several_masters_is_one_master():
+    with pytest.raises(UsageError) as refused:
+        scenario({"masters": 3})
+    assert refused.value.remedy == "cluster.masters: 1"
+
+
 def test_a_written_scenario_keeps_the_setting_and_stays_in_the_simulator():
     again = reader.read(writer.dump(scenario()), "again.yaml", None, CHECKS)
     with pytest.raises(UsageError, match="skipRoutine cannot go with real processes"):

@@ -59,8 +59,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(text, place=scenario.place, remedy=remedy)
     for place, text, remedy in inspection.refusals(scenario, world):
         raise UsageError(text, place=place, remedy=remedy)
-    for text in skip_routine.refusals(scenario, world):
-        raise UsageError(text, place=scenario.place, remedy=skip_routine.REMEDY)
+    for text, remedy in skip_routine.refusals(scenario, world):
+        raise UsageError(text, place=scenario.place, remedy=remedy)
     engine(scenario.shape.engine)
     if joined is not None:
         check_pod_network_fits(scenario.shape.pod_network, joined, scenario.place)

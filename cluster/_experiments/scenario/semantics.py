@@ -13,6 +13,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.program import program
 from cluster._base.units import format_duration
 from cluster._experiments.scenario import (
+    computed_options,
     crash_states,
     federation_checks,
     http_options,
@@ -96,8 +97,8 @@ def _warm_up(reading: ParseContext) -> None:
 def _skipped_routine(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     world = "sim" if "sim" in scenario.worlds else "proc"
     conditions = (condition for condition, _ in reading.conditions)
-    for text in skip_routine.refusals(scenario, world, walk_steps(scenario.timeline), conditions):
-        reading.problems.add(part, text, skip_routine.REMEDY)
+    for text, remedy in skip_routine.refusals(scenario, world, walk_steps(scenario.timeline), conditions):
+        reading.problems.add(part, text, remedy)
 
 
 def _steady_references(scenario: Scenario, reading: ParseContext) -> None:
@@ -148,6 +149,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs += [("proc",)] if scenario.real_images or scenario.shape.charts or programs_of(scenario.shape) else []
     needs += [("proc",) for _ in queries(scenario)]
     needs += [("sim",) for _ in inspection.users(scenario)]
+    needs += [("sim",) for workload in scenario.workloads if workload.options.get("computed")]
     needs += [("sim",)] if scenario.shape.skip_routine else []
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
@@ -329,6 +331,8 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
             continue
         for text, remedy in _OPTION_PROBLEMS[workload.type](workload.options) if workload.asks_service else ():
             reading.problems.add(part, text, remedy)
+        for text, remedy in computed_options.problems(workload, scenario.worlds):
+            reading.problems.add(part, text, remedy)
         for text, remedy in own_client.problems(workload, scenario):
             reading.problems.add(part, text, remedy)
         for text, remedy in _shared_key_problems(workload, scenario):
@@ -387,6 +391,8 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
         wanted, cluster = CHECK_WORKLOADS.get(check.check, ()), check.options.get("cluster") or HUB
         known = (reading.known or {}).get(check.check)
         at = set(known.looks_at) if known is not None else set()
+        for text, remedy in computed_options.check_problems(check, scenario.workloads):
+            reading.problems.add(where, text, remedy)
         if wanted and not types & set(wanted):
             text = f"{check.check} has nothing to look at"
             reading.problems.add(where, text, _remedy_for_types(wanted, types))

@@ -7,27 +7,30 @@ from collections.abc import Iterable, Iterator
 from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
 from cluster._experiments.scenario.model import Condition, Scenario, Step
 
-REMEDY = "leave out cluster.skipRoutine"
+_REMEDY = "leave out cluster.skipRoutine"
 CHECKS_OF_LEASES = ("no-dead-endpoints", "nodes-get-their-grace", "one-holder-per-lease", "proxies-follow")
 _SUBJECTS = ("event", "lease")
 
 
 def refusals(
     scenario: Scenario, world: str, steps: Iterable[Step] = (), conditions: Iterable[Condition] = ()
-) -> list[str]:
+) -> list[tuple[str, str]]:
+    """Returns each problem with its remedy."""
     if not scenario.shape.skip_routine:
         return []
-    return [f"skipRoutine cannot go with {what}" for what in _obstacles(scenario, world, steps, conditions)]
+    found = [(what, _REMEDY) for what in _obstacles(scenario, world, steps, conditions)]
+    if scenario.shape.masters > 1:
+        found.append(("more than one master", "cluster.masters: 1"))
+    return [(f"skipRoutine cannot go with {what}", remedy) for what, remedy in found]
 
 
 def _obstacles(scenario: Scenario, world: str, steps: Iterable[Step], conditions: Iterable[Condition]) -> Iterator[str]:
-    shape = scenario.shape
     if world != "sim":
         yield "real processes"
     if scenario.nemesis is not None:
         yield "a hunt, which has to test the routine too"
-    if shape.masters > 1 or shape.members:
-        yield "more than one master"
+    if scenario.shape.members:
+        yield "a federation"
     yield from (f"the check {each.check}" for each in scenario.checks if each.check in CHECKS_OF_LEASES)
     yield from (f"the action {step.action}" for step in steps if ACTIONS[step.action].group in RAFT_GROUPS)
     yield from (f"the condition {each.text!r}" for each in conditions if each.subject in _SUBJECTS)

@@ -19,7 +19,7 @@ from cluster._experiments.execution.workloads.objects import OBJECTS
 from cluster._experiments.execution.workloads.register import REGISTER
 from cluster._experiments.execution.workloads.tcp import TCP
 from cluster._experiments.execution.workloads.watch import WATCH
-from cluster._experiments.scenario import own_client, sections
+from cluster._experiments.scenario import computed_options, own_client, sections
 from cluster._experiments.scenario.model import COMMAND, Scenario, Workload
 
 
@@ -95,22 +95,10 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
         remedy = f"run it with --world {found.worlds[0]}"
         text = f"{workload.type} cannot run in {world}: {found.world_reason}"
         raise UsageError(text, place=workload.place, remedy=remedy)
-    _check_computed(workload, world)
+    for text, remedy in computed_options.problems(workload, [world]):
+        raise UsageError(text, place=workload.place, remedy=remedy)
     _check_own_client(workload, scenario, world)
     return found if workload.client is None else replace(found, asks_pods=True)
-
-
-def _check_computed(workload: Workload, world: str) -> None:
-    if not workload.options.get("computed"):
-        return
-    obstacles = [f"with `{name}`" for name in ("keepAlive", "host", "resolve") if workload.options.get(name)]
-    if workload.cluster:
-        obstacles.append("in a member of a federation")
-    if world != "sim":
-        obstacles.append("on real processes")
-    if obstacles:
-        remedy = "leave out the option `computed`"
-        raise UsageError(f"requests cannot be computed {obstacles[0]}", place=workload.place, remedy=remedy)
 
 
 def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> None:

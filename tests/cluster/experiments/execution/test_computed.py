@@ -103,11 +103,24 @@ def test_a_wait_for_answers_outlasts_a_ready_pod_that_does_not_listen_yet():
     assert waited.time == pytest.approx(max(each.until for each in run.intervals if each.failure), abs=0.001)
 
 
-def test_what_depends_on_chance_or_on_the_rate_is_refused():
+def test_what_depends_on_chance_is_refused():
     run = play("{loss: 50%, to: worker-1}", clients("front", "service: web, computed: true", more="at: worker-0"))
     assert "cannot be computed under the fault loss" in run.meta.problem
-    with pytest.raises(UsageError, match="cannot be computed with `keepAlive`"):
-        play("wait: 1s", clients("front", "service: web, computed: true, keepAlive: true"))
+
+
+@pytest.mark.parametrize(
+    ("options", "check", "said"),
+    [
+        ("computed: true, keepAlive: true", "steady-state", "cannot be computed with `keepAlive`"),
+        ("history: false", "steady-state", "always in the history"),
+        ("computed: true, history: false", "availability: {workload: front}", "needs the requests of front"),
+        ("computed: true, history: false", "availability", "needs the requests of front"),
+    ],
+)
+def test_options_that_cannot_work_are_refused_before_any_run(options, check, said):
+    text = SCENARIO % (clients("front", f"service: web, {options}"), "wait: 1s")
+    with pytest.raises(UsageError, match=said):
+        read(text.replace("steady-state", check), "s.yaml", None, CHECKS)
 
 
 def test_a_race_between_messages_is_no_failure():
