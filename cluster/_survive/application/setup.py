@@ -89,15 +89,12 @@ class Setup:
         """Returns whether its clients run on the nodes, since each node has to ask a pod of its own."""
         return service.is_local and all(ref.kind == "DaemonSet" for ref in service.workloads)
 
-    def is_computed(self, service: Ref) -> bool:
-        """Returns whether the outcomes of its requests are computed. On a kept connection they depend on the rate."""
-        return not self.is_real and not self.options.stated(service).keeps_alive
-
     def has_keeping_clients(self, service: Service) -> bool:
         """Returns whether clients that keep their connections run beside its others. No simulated program could tell
         them to close, so there they would show nothing of the user's."""
-        is_open = self.options.stated(service.ref).keeps_alive is None and not service.is_local
-        return self.is_real and is_open and self.questions[service.ref].protocol == "http"
+        stated = self.options.stated(service.ref).keeps_alive
+        is_wanted = not service.is_local if stated is None else stated
+        return self.is_real and is_wanted and self.questions[service.ref].protocol == "http"
 
     def callers(self, called: Iterable[Ref]) -> list[Workload]:
         if not self.calls:

@@ -147,4 +147,5 @@ def severity(incident: Incident) -> tuple[Any, ...]:
     """Orders incidents from the worst to the least. Of two that are about as bad, the plainer fault is first."""
     grade, is_for_good, loss = incident.harm.weight
     size = 0 if is_for_good else round(math.log(1 + loss, 4))
-    return -grade, -is_for_good, -size, list(FAULTS).index(incident.fault), -loss, incident.service
+    # Fractions of a second differ from run to run, so the name decides before they do.
+    return -grade, -is_for_good, -size, list(FAULTS).index(incident.fault), -round(loss), incident.service

@@ -81,7 +81,7 @@ SERVICE = {
     "needs": FieldSpec("words", "the Services that it cannot answer without; real containers show them"),
     "within": _limit("it is down after so long without an answer"),
     "skip": FieldSpec("flag", "do not ask it"),
-    "keepAlive": FieldSpec("flag", "true if all its clients keep their connections, and false if none does"),
+    "keepAlive": FieldSpec("flag", "true if its clients keep their connections, and false if none does"),
     "request": FieldSpec("mapping", "what its clients ask"),
 }
 REQUEST = {

@@ -92,7 +92,7 @@ class Course:
         return self.together(self._answering(ref, seconds) for ref in self.asked)
 
     def _answering(self, service: Ref, seconds: float) -> Entry:
-        streak = 1 if self.setup.is_computed(service) else self._streak
+        streak = self._streak if self.setup.is_real else 1
         condition = f"operations of {self.setup.application.services[service].name} answering >= {streak}"
         return self.until(condition, seconds + streak / self.rate)
 

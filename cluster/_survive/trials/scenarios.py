@@ -131,8 +131,8 @@ def _keeping_clients(course: Course) -> Iterator[dict[str, Any]]:
         clients = _clients(setup, service, setup.questions[service.ref], _KEPT_RATE, course.timeout)
         clients |= {"name": kept_name(service), "clients": _KEPT_CLIENTS}
         clients["options"]["keepAlive"] = True
-        # The policies let only clients from outside in.
-        if not setup.application.objects("NetworkPolicy", service.ref.namespace):
+        # The policies let only clients from outside in, and a worker may have no pod of a local Service.
+        if not service.is_local and not setup.application.objects("NetworkPolicy", service.ref.namespace):
             clients["at"] = "workers"
         yield clients
 
@@ -154,13 +154,12 @@ def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
 
 
 def _clients(setup: Setup, service: Service, question: Question, rate: float, timeout: float) -> dict[str, Any]:
+    """Each request has a new connection. A kept one would stay with one pod, and miss what happens to the others."""
     name = service.ref.name if setup.is_running else asked_name(service)
     options = {"service": name, "namespace": service.ref.namespace, "port": question.port, **question.options}
-    if question.protocol == "http" and setup.options.stated(service.ref).keeps_alive:
-        options["keepAlive"] = True
     if service.is_headless and setup.is_running:
         options["resolve"] = True
-    if setup.is_computed(service.ref):
+    if not setup.is_real:
         options |= {"computed": True, "history": False}
     timing: dict[str, Any] = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}
     if setup.has_local_clients(service):

@@ -4,11 +4,12 @@ import pytest
 
 from cluster._experiments.history.run import Contact
 from cluster._survive.application.model import Ref
-from cluster._survive.application.options import Options
+from cluster._survive.application.options import Options, Stated
 from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import stage_for
 from cluster._survive.causes.diagnosis import Diagnosis
+from cluster._survive.causes.evidence import severity
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.causes.kinds.subject import Subject
@@ -18,10 +19,10 @@ from cluster._survive.report.harm_text import harm_text
 from cluster._survive.report.result import Finding, Survival
 from cluster._survive.report.sentences import report_of
 from cluster._survive.report.sentences.verdict import headline
-from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.cells import Cell, Incident
 from cluster._survive.trials.harm import Harm, Yardstick, measure, stretches
 from cluster._survive.trials.observation import Observation, PodLife, Request
-from cluster._survive.trials.scenarios import Trial
+from cluster._survive.trials.scenarios import Trial, trial_of
 from tests.cluster.survive.applications import application, deployment, service
 
 
@@ -142,6 +143,19 @@ def test_harm_without_a_known_cause_is_never_called_no_flaw():
     assert "Harm without a known cause:" in terminal.details(report_of(survival), str, str)
 
 
+def test_harms_that_differ_by_milliseconds_are_ordered_by_name():
+    lengths = {"web": 10.004, "api": 9.998, "worker": 12.0}
+    incidents = [Incident(name, "upgrade", "", Harm("down", 9, 1.0, length), "") for name, length in lengths.items()]
+    assert [each.service for each in sorted(incidents, key=severity)] == ["worker", "api", "web"]
+
+
+@pytest.mark.parametrize("other", ["down", "degraded"])
+def test_the_legend_says_when_a_row_shows_the_worst_of_several_services(other):
+    row = {"web": Cell(Harm("down", silence=420.0)), "api": Cell(Harm(other, silence=34.0))}
+    table = report_of(Survival("sim", 10.0, False, dict.fromkeys(row, ""), {"kill": row}, (), {}, ())).table
+    assert ("the worst of their times" in table.brief_legend) is (other == "down")
+
+
 def test_the_worst_phase_of_a_timer_lengthens_an_outage_but_makes_none():
     seen = Observation(requests={"web": requests(between(10, 60))}, since=1.0)
     assert measure("web", seen, Yardstick(10.0, luck=6.0)).outcome == "down"
@@ -176,3 +190,14 @@ LONG, SHORT = Harm("degraded", 9, 1.0, 8.0), Harm("degraded", 9, 1.0, 7.0)
 )
 def test_a_patch_has_helped_only_if_its_cause_is_gone_and_the_harm_is_less(cause, after, left, helped):
     assert verdict(cause, LONG, after, left)[0] is helped
+
+
+@pytest.mark.parametrize(("world", "keeping"), [("sim", [False]), ("proc", [False, True])])
+def test_a_service_whose_clients_keep_connections_is_still_asked_on_new_ones(world, keeping):
+    """One kept connection could stay with a pod that is not struck."""
+    app, options = application(deployment(), service()), Options(world, services={"web": Stated(keeps_alive=True)})
+    asked = dict.fromkeys(app.services, Question("http", 80, {"path": "/"}))
+    setup = Setup(app, stage_for(app, options, "a"), options, asked)
+    clients = [each["options"] for each in trial_of(setup, "delete", [WEB]).document["workloads"]]
+    assert ["keepAlive" in each for each in clients] == keeping
+    assert ("computed" in clients[0]) is (world == "sim")

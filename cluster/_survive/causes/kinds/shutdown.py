@@ -8,7 +8,7 @@ import re
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.pod_timing import hook_of, pre_stop_sleep
 from cluster._survive.application.setup import LAG
-from cluster._survive.causes.kinds.evidence import SLACK, Case
+from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
 from cluster._survive.trials import grounds
@@ -118,18 +118,9 @@ class ClosesKeptConnections(Kind):
     advice = "After SIGTERM, let the program answer with `Connection: close` for some seconds before it ends, or "
     advice += "let the clients repeat such a request."
 
-    def harmed(self, case: Case) -> bool:
-        if not case.fault.replaces_pods or case.service is None:
-            return False
-        if not case.setup.options.stated(case.service.ref).keeps_alive:
-            return False
-        ends = (pod.end_of(case.server["name"]) for pod in case.leaving if not case.ended_early(pod, case.server))
-        return any(case.failures_between(end - 3 * SLACK, end + SLACK) for end in ends)
-
     def account(self, it: Subject) -> Account:
         sentence = f"When a pod of {it.title} ends, it closes the connections that clients keep, and their next "
         sentence += "requests fail."
         if pre_stop_sleep(it.container):
             sentence += " Its preStop hook spares only the clients that open a connection for each request."
-        assumes = (grounds.BUSY,) if it.setup.is_real else (grounds.BUSY, grounds.SIGTERM)
-        return Account(sentence, it.ref, it.path("image"), assumes)
+        return Account(sentence, it.ref, it.path("image"), (grounds.BUSY,))

@@ -55,6 +55,8 @@ def _legend(survival: Survival, *, is_brief: bool = False) -> str:
     sentences = [f"These runs were {'simulated' if survival.world == 'sim' else 'made with real containers'}."]
     if is_brief:
         sentences.append("A plain time is that for which some requests failed, and DOWN without a time did not end.")
+        if len({_results_of(survival, name) for name in survival.services}) < len(survival.services):
+            sentences.append("A row of several Services shows the worst of their times.")
     elif any(cell.harm for cell in cells):
         sentences.append("A percentage counts the requests that failed.")
     if any(cell.outcome == "not tried" for cell in cells) and not is_brief:
