@@ -91,10 +91,11 @@ class Setup:
 
     def has_keeping_clients(self, service: Service) -> bool:
         """Returns whether clients that keep their connections run beside its others. No simulated program could tell
-        them to close, so there they would show nothing of the user's."""
-        stated = self.options.stated(service.ref).keeps_alive
-        is_wanted = not service.is_local if stated is None else stated
-        return self.is_real and is_wanted and self.questions[service.ref].protocol == "http"
+        them to close, so there they run only if the user has asked for them."""
+        is_wanted = self.options.stated(service.ref).keeps_alive
+        if is_wanted is None:
+            is_wanted = self.is_real and not service.is_local
+        return is_wanted and self.questions[service.ref].protocol == "http"
 
     def callers(self, called: Iterable[Ref]) -> list[Workload]:
         if not self.calls:

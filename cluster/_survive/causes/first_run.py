@@ -176,7 +176,7 @@ def _gaps(setup: Setup) -> Iterator[str]:
         if setup.options.stated(ref).keeps_alive and question.protocol != "http":
             yield f"keepAlive had no effect for {service.name}, because it was not asked by HTTP or gRPC."
         elif setup.options.stated(ref).keeps_alive and not setup.is_real:
-            yield f"Only new connections to {service.name} were tried. Real containers show what happens to kept ones."
+            yield f"The simulator tries kept connections to {service.name} only in a rollout."
         if question.takes_any_status:
             text = f"No page of {service.name} was found, so an error below 500 counted as an answer"
             yield f"{text}; name one with --url."

@@ -56,7 +56,7 @@ def workloads_of(first: FirstRun) -> dict[str, str]:
 def notes_on(setup: Setup, workloads: Mapping[str, str]) -> list[str]:
     by_reason = grouped(workloads, workloads.get)
     notes = [f"Not struck, because {why}: {listed(titles)}." for why, titles in by_reason.items() if why]
-    if any(map(setup.has_keeping_clients, map(setup.application.services.__getitem__, setup.questions))):
+    if setup.is_real and any(setup.has_keeping_clients(setup.application.services[ref]) for ref in setup.questions):
         notes.append("While pods were replaced, clients that keep their connections ran beside the others.")
     if grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
         nodes, zones = setup.stage.workers, len(setup.stage.zones)

@@ -97,7 +97,8 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     name = "-".join(filter(None, (fault, aim))) + suffix
     moment = moment_of(setup, fault, refs)
     clients = [*_clients_of(course), *_judge(setup)]
-    if kind.replaces_pods:  # under any other fault they fare as the others do
+    # Under other faults they fare as the others do. Only a rollout ends their pod whatever the seed.
+    if kind.replaces_pods and (setup.is_real or kind.progress == "rollout"):
         clients += _keeping_clients(course)
     title = f"The application answers when {moment}"
     document = _document(setup, name, title, clients, timeline, fast=fast)
@@ -128,9 +129,8 @@ def _clients_of(course: Course) -> list[dict[str, Any]]:
 def _keeping_clients(course: Course) -> Iterator[dict[str, Any]]:
     setup = course.setup
     for service in filter(setup.has_keeping_clients, map(setup.application.services.__getitem__, course.asked)):
-        clients = _clients(setup, service, setup.questions[service.ref], _KEPT_RATE, course.timeout)
+        clients = _clients(setup, service, setup.questions[service.ref], _KEPT_RATE, course.timeout, keeps=True)
         clients |= {"name": kept_name(service), "clients": _KEPT_CLIENTS}
-        clients["options"]["keepAlive"] = True
         # The policies let only clients from outside in, and a worker may have no pod of a local Service.
         if not service.is_local and not setup.application.objects("NetworkPolicy", service.ref.namespace):
             clients["at"] = "workers"
@@ -153,13 +153,17 @@ def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
     return kind.moment.format(names[0] if kind.strikes_nodes else listed(names))
 
 
-def _clients(setup: Setup, service: Service, question: Question, rate: float, timeout: float) -> dict[str, Any]:
-    """Each request has a new connection. A kept one would stay with one pod, and miss what happens to the others."""
+def _clients(
+    setup: Setup, service: Service, question: Question, rate: float, timeout: float, *, keeps: bool = False
+) -> dict[str, Any]:
+    """A client that `keeps` its connection stays with one pod, and misses what happens to the others."""
     name = service.ref.name if setup.is_running else asked_name(service)
     options = {"service": name, "namespace": service.ref.namespace, "port": question.port, **question.options}
     if service.is_headless and setup.is_running:
         options["resolve"] = True
-    if not setup.is_real:
+    if keeps:
+        options["keepAlive"] = True
+    elif not setup.is_real:
         options |= {"computed": True, "history": False}
     timing: dict[str, Any] = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}
     if setup.has_local_clients(service):

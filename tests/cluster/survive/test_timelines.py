@@ -5,13 +5,13 @@ from itertools import product
 import pytest
 
 from cluster._survive.application.drift import may_gather
-from cluster._survive.application.options import Options
+from cluster._survive.application.options import Options, Stated
 from cluster._survive.application.placement import HOSTNAME, ZONE
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import stage_for
 from cluster._survive.causes.exploration import Explorer
 from cluster._survive.causes.first_run import first_run
-from tests.cluster.survive.applications import CAREFUL, HASTY, SimulatedBench, application, deployment, service
+from tests.cluster.survive.applications import CAREFUL, HASTY, SimulatedBench, application, deployment, service, survive
 
 SOON = {"tolerations": [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 5}]}
 
@@ -80,3 +80,11 @@ def test_rollouts_are_left_out_just_where_no_order_of_events_gathers_the_pods(zo
         starts = (old for old in product(range(replicas + 1), repeat=zones) if sum(old) == replicas)
         is_possible = any(can_gather(old, 0, replicas, skew, surge) for old in starts)
         assert may_gather(setup, *app.workloads.values(), "zones") is is_possible, (replicas, skew, surge)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", [0, 1, 2])
+def test_a_rollout_closes_kept_connections_with_every_seed(number, tmp_path):
+    app = application(deployment(container=CAREFUL), service())
+    answer = survive(app, tmp_path, "rollout", seed=number, services={"web": Stated(keeps_alive=True)})
+    assert [each.cause for each in answer.findings] == ["closes-kept-connections"]

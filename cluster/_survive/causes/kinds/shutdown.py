@@ -123,4 +123,5 @@ class ClosesKeptConnections(Kind):
         sentence += "requests fail."
         if pre_stop_sleep(it.container):
             sentence += " Its preStop hook spares only the clients that open a connection for each request."
-        return Account(sentence, it.ref, it.path("image"), (grounds.BUSY,))
+        assumes = (grounds.BUSY,) if it.setup.is_real else (grounds.BUSY, grounds.SIGTERM)
+        return Account(sentence, it.ref, it.path("image"), assumes)
