@@ -182,6 +182,8 @@ HTTP_OPTIONS = {
     "command": [("k6", "run", "a b.js")],
     "status": [("200",), ("200-299", "4xx")],
 }
+DEPENDENT_OPTIONS = ("keysOf", "pods", "grpc", "grpcService", "computed", "history")
+"""These are valid only together with certain others, so they cannot be drawn one by one."""
 
 
 @st.composite
@@ -192,7 +194,7 @@ def workloads(draw: st.DrawFn) -> Workload:
     options = {
         name: draw(st.sampled_from(HTTP_OPTIONS[name]) if name in HTTP_OPTIONS else _value("", name, spec))
         for name, spec in WORKLOADS[kind].options.items()
-        if name not in ("keysOf", "pods", "grpc", "grpcService") and (spec.required or draw(st.booleans()))
+        if name not in DEPENDENT_OPTIONS and (spec.required or draw(st.booleans()))
     }
     if kind == "http" and draw(st.booleans()):  # gRPC has no method, path or body
         options = {name: options[name] for name in options.keys() & {"service", "pods", "port"}}

@@ -155,3 +155,11 @@ def test_any_text_is_reported_and_never_a_traceback(text: str) -> None:
 def test_ill_will_is_reported_and_never_a_traceback(text: str) -> None:
     with pytest.raises(UsageError):
         files.parse(text, "f.yaml", None, CHECKS)
+
+
+@pytest.mark.parametrize("kind", ["http", "tcp"])
+@pytest.mark.parametrize("options", [{"computed": True}, {"computed": True, "history": False}])
+def test_computed_clients_are_read_as_they_were_written(kind, options):
+    document = {"capstan": 1, "workload": {"type": kind, "options": options}, "checks": ["one-leader-per-term"]}
+    written = writer.dump(read(yaml.safe_dump(document), "f.yaml"))
+    assert read(written, "f.yaml").workloads[0].options == options
