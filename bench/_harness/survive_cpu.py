@@ -40,7 +40,8 @@ class _Sample(NamedTuple):
 def rows(parts: Collection[str], rounds: int, faults: Sequence[str], folder: Path) -> Iterator[Row]:
     checkouts, seconds = _checkouts(), {}
     options = ["--faults", ",".join(faults)] if faults else []
-    for size in (size for part, size in _SIZES.items() if part in parts):
+    sizes = [size for part, size in _SIZES.items() if part in parts]
+    for size in sizes:
         file = folder / f"services-{size}.yaml"
         file.write_text(to_yaml(*differing_services.application(size)), "utf-8")
         # The largest is held against our own thirty, and would take an earlier release half an hour.
@@ -97,7 +98,8 @@ def _sample(checkout: Path, words: list[str], world: str, home: Path) -> _Sample
 
 def _row(what: str, ours: Sequence[_Sample], peers: Sequence[_Sample] = ()) -> Row:
     # A run that gives up early would flatter the figure.
-    if unknown := [cell for sample in ours for cell, outcome in sample.outcomes.items() if outcome == "unknown"]:
+    unknown = [cell for sample in ours for cell, outcome in sample.outcomes.items() if outcome == "unknown"]
+    if unknown:
         return missing(
             what, f"{len(unknown)} cells such as {unknown[0]} are unknown, after {ours[-1].seconds:.1f} s", "s"
         )

@@ -149,7 +149,8 @@ class ForkPool:
                 self._end(process)
 
     def _lose(self, process: _Process, why: str = "") -> None:
-        for child in [each for each in self._processes if each.parent is process]:
+        children = [each for each in self._processes if each.parent is process]
+        for child in children:
             self._lose(child, "has lost the process from which it was forked")
         status = self._end(process)
         why = why or describe_end(status, self._errors)

@@ -12,7 +12,7 @@ from cluster._survive.application.setup import Setup
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes.outcomes import Outcome, assess
 from cluster._survive.trials import judging, scenarios
-from cluster._survive.trials.executor import Bench, Step
+from cluster._survive.trials.executor import Executor, Step
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
 from cluster._survive.trials.observation import JUDGE, Observation
@@ -28,10 +28,10 @@ class Explorer:
 
     `first` is the run without faults. It and those before it were `runs` in all."""
 
-    def __init__(self, bench: Bench, first: Observation, runs: int) -> None:
+    def __init__(self, executor: Executor, first: Observation, runs: int) -> None:
         self.runs = runs
         self.notes: dict[str, None] = {}
-        self._bench = bench
+        self._executor = executor
         self._first = first
         self._planned = runs
         self._kept: dict[str, tuple[Trial, Sequence[Any]]] = {}
@@ -44,7 +44,7 @@ class Explorer:
         outcomes: list[Outcome] = []
         waiting = dict(aims)
         while batch := self._plan(setup, waiting, suffix):
-            for trial, seen in self._bench.perform(batch):
+            for trial, seen in self._executor.perform(batch):
                 outcomes.append(assess(setup, trial, seen))
                 struck = trial.workloads if seen.problem else scenarios.struck(trial, seen, fully=True)
                 dealt_with = {trial.workloads[0], *struck}
@@ -65,7 +65,7 @@ class Explorer:
         """Does the same for a trial in which the judge has failed, and keeps the judge's output beside it."""
         trial = replace(outcome.trial, name=f"{outcome.trial.name}-judge")
         file = self._keep(setup, trial, [{"availability": {"workload": JUDGE, "atLeast": "100%"}}])
-        self._bench.keep(judging.log_of(file), "".join(f"{line}\n" for line in outcome.judge_output))
+        self._executor.keep(judging.log_of(file), "".join(f"{line}\n" for line in outcome.judge_output))
         return file
 
     def _keep(self, setup: Setup, trial: Trial, checks: Sequence[Any]) -> str:
@@ -79,7 +79,7 @@ class Explorer:
             document = scenarios.trial_of(again, trial.fault, trial.workloads).document
         kept: dict[str, Any] = scenarios.with_requests(document) | {"checks": checks}
         kept["steadyState"]["after"] = kept["steadyState"]["within"]  # a trial ends before its pods are steady again
-        self._bench.keep(scenario_file(trial), to_yaml(kept))
+        self._executor.keep(scenario_file(trial), to_yaml(kept))
         return scenario_file(trial)
 
     def _plan(self, setup: Setup, waiting: Aims, suffix: str) -> list[Trial]:
@@ -101,7 +101,7 @@ class Explorer:
         if outcome.judged.harm is not None and not outcome.problem:
             harms[JUDGE] = outcome.judged.harm
         problem = outcome.problem or ("" if harms else next(iter(outcome.unknown.values()), ""))
-        self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, problem, is_proof))
+        self._executor.report(Step(self.runs, self._planned, outcome.trial.moment, harms, problem, is_proof))
 
 
 def scenario_file(trial: Trial) -> str:

@@ -21,7 +21,7 @@ from cluster._survive.causes.kinds.kind import Mistake, Reading
 from cluster._survive.phrases import by_key, listed
 from cluster._survive.refusals import refuse_all
 from cluster._survive.trials import judging, scenarios
-from cluster._survive.trials.executor import Bench
+from cluster._survive.trials.executor import Executor
 from cluster._survive.trials.observation import Observation, Request
 from cluster._survive.trials.stalls import why_stuck
 
@@ -41,7 +41,7 @@ class FirstRun:
     runs: int
 
 
-def first_run(application: Application, options: Options, bench: Bench, running: Stage | None) -> FirstRun:
+def first_run(application: Application, options: Options, executor: Executor, running: Stage | None) -> FirstRun:
     """Raises UsageError if no Service answers.
 
     In the simulator, a workload that does not start is left out, so that the others can be tried. Real programs
@@ -52,8 +52,8 @@ def first_run(application: Application, options: Options, bench: Bench, running:
     setup, runs = Setup(application, stage, options), 0
     while True:
         if running is None:
-            bench.keep(OBJECTS, to_yaml(*setup.stage.objects))
-        ((_, seen),) = bench.perform([scenarios.first_trial(setup, ways)])
+            executor.keep(OBJECTS, to_yaml(*setup.stage.objects))
+        ((_, seen),) = executor.perform([scenarios.first_trial(setup, ways)])
         runs += 1
         if not seen.problem:
             break
@@ -68,18 +68,18 @@ def first_run(application: Application, options: Options, bench: Bench, running:
     chosen, silent = _choose_all(setup, ways, seen)
     setup = replace(setup, questions=chosen, calls=_calls(setup, seen), start_times=_start_times(setup, ways, seen))
     if options.judge is not None:
-        _try_the_judge(setup, options.judge, bench)
+        _try_the_judge(setup, options.judge, executor)
         runs += 1
     return FirstRun(setup, seen, replace(reading, silent=silent), (*notes, *stage.notes, *_gaps(setup)), runs)
 
 
-def _try_the_judge(setup: Setup, judge: Judge, bench: Bench) -> None:
-    ((trial, seen),) = bench.perform([scenarios.judge_trial(setup)])
+def _try_the_judge(setup: Setup, judge: Judge, executor: Executor) -> None:
+    ((trial, seen),) = executor.perform([scenarios.judge_trial(setup)])
     if seen.problem:
         raise UsageError(f"the judge could not be tried: {seen.problem}", place=judge.place)
     log = ""
     if seen.judge_output:
-        log = bench.keep(judging.log_of(trial.name), "".join(f"{line}\n" for line in seen.judge_output))
+        log = executor.keep(judging.log_of(trial.name), "".join(f"{line}\n" for line in seen.judge_output))
     judging.check_without_faults(judge, seen, log)
 
 

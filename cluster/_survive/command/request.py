@@ -34,7 +34,7 @@ from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.answer_folder import AnswerFolder
 from cluster._survive.trials.executor import Step
-from cluster._survive.trials.pool_executor import Means, Workshop
+from cluster._survive.trials.pool_executor import Means, PoolExecutor
 
 PathLike = str | os.PathLike[str]
 
@@ -126,10 +126,10 @@ def survive(
         output.secrets.add_values([*stated.variables.values(), *variables.values()])
         means = Means(home, options.world == "proc", found.cluster, jobs, dask, variables)
         folder = stack.enter_context(closing(AnswerFolder(home, None if out is None else Path(out))))
-        with closing(Workshop(means, folder, output, on_progress, cancel)) as workshop:
+        with closing(PoolExecutor(means, folder, output, on_progress, cancel)) as executor:
             editor = None if on else Editor(sources, found.application)
-            survival = study(found.application, options, workshop, found.stage, earlier, editor)
-        notes = _all_notes([*sources.notes, *survival.notes], stated.place, workshop.spoiled)
+            survival = study(found.application, options, executor, found.stage, earlier, editor)
+        notes = _all_notes([*sources.notes, *survival.notes], stated.place, executor.spoiled)
         survival = output.masked(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
         survival = replace(survival, files_with_secrets=tuple(sorted(output.files_with_secrets)))
         answer.write(survival, folder)

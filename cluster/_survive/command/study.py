@@ -22,7 +22,7 @@ from cluster._survive.report.gate import gate_for
 from cluster._survive.report.result import Finding, Survival
 from cluster._survive.trials import grounds, neighbours
 from cluster._survive.trials.cells import Incident
-from cluster._survive.trials.executor import Bench
+from cluster._survive.trials.executor import Executor
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.observation import JUDGE
 
@@ -40,7 +40,7 @@ def check(application: Application, options: Options, baseline: Baseline | None 
 def study(
     application: Application,
     options: Options,
-    bench: Bench,
+    executor: Executor,
     running: Stage | None = None,
     baseline: Baseline | None = None,
     editor: mending.Editor | None = None,
@@ -50,10 +50,10 @@ def study(
     `running` is the cluster in which the application is up already. Patches are never applied there. With an `editor`,
     the patches also come as one diff of the user's files."""
     check(application, options, baseline)
-    first = first_run(application, options, bench, running)
+    first = first_run(application, options, executor, running)
     if baseline is not None:
         first = replace(first, reading=replace(first.reading, earlier=frozenset(baseline.names)))
-    setup, explorer = first.setup, Explorer(bench, first.seen, first.runs)
+    setup, explorer = first.setup, Explorer(executor, first.seen, first.runs)
     wanted = [name for name in FAULTS if name in (options.faults or FAULTS)]
     obstacles = {name: why for name in wanted if (why := _obstacle(first, name))}
     outcomes = explorer.explore(setup, {name: _fitting(setup, name) for name in wanted if name not in obstacles})
@@ -62,10 +62,10 @@ def study(
     rows = {name: table.row_of(setup, name, outcomes, leads) for name in wanted}
     of_judge = list(_findings_of_judge(explorer, setup, outcomes))
 
-    prover = Prover(setup, explorer, bench, leads, outcomes, wanted)
+    prover = Prover(setup, explorer, executor, leads, outcomes, wanted)
     prover.prove()
-    found = findings.findings_of(first, leads.values(), prover, bench, of_judge)
-    diff, values = mending.mend(first.reading.application, leads.values(), prover, editor, bench)
+    found = findings.findings_of(first, leads.values(), prover, executor, of_judge)
+    diff, values = mending.mend(first.reading.application, leads.values(), prover, editor, executor)
     found = tuple(findings.at_chart_value(finding, values.get(finding.id)) for finding in found)
 
     untried, workloads = coverage.untried_faults(rows, obstacles), coverage.workloads_of(first)

@@ -12,7 +12,7 @@ from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import Application, Ref
 from cluster._survive.causes.evidence import Lead
 from cluster._survive.patches.proofs import Prover
-from cluster._survive.trials.executor import Bench
+from cluster._survive.trials.executor import Executor
 
 DIFF = "mend.diff"
 _MOST_ROUNDS = 3
@@ -67,7 +67,7 @@ class Diff:
 
 
 def mend(
-    application: Application, found: Iterable[Lead], prover: Prover, editor: Editor | None, bench: Bench
+    application: Application, found: Iterable[Lead], prover: Prover, editor: Editor | None, executor: Executor
 ) -> tuple[Diff | None, Mapping[str, Value]]:
     """Keeps the diff, and returns it with the `values` of its draft.
 
@@ -87,7 +87,7 @@ def mend(
         changed = differing(draft.application, proved)
         failures = prover.prove_diff(draft.application, changed, list(included.values()), f"diff-{number}")
         if not failures:
-            bench.keep(DIFF, _preamble(included) + draft.diff)
+            executor.keep(DIFF, _preamble(included) + draft.diff)
             return Diff(DIFF, draft.root, tuple(included), left_out, bool(changed)), draft.values
         left_out |= {id: failures[lead.cause] for id, lead in included.items() if lead.cause in failures}
     return Diff("", "", (), dict.fromkeys(leads, "no set of the patches could be proved in this form") | left_out), {}

@@ -18,7 +18,7 @@ from cluster._survive.causes.exploration import Aims, Explorer, scenario_file
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Cause, Mend
 from cluster._survive.causes.outcomes import Outcome
-from cluster._survive.trials.executor import Bench
+from cluster._survive.trials.executor import Executor
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
 from cluster._survive.trials.parts import part_for
@@ -36,14 +36,14 @@ class Prover:
         self,
         setup: Setup,
         explorer: Explorer,
-        bench: Bench,
+        executor: Executor,
         leads: dict[Cause, Lead],
         outcomes: Sequence[Outcome],
         tried: Collection[str],
     ) -> None:
         self._setup = setup
         self._explorer = explorer
-        self._bench = bench
+        self._executor = executor
         self._leads = leads
         self._tried = tried
         self.latest: dict[tuple[str, Ref], tuple[Harm, Strip | None]] = {}
@@ -159,7 +159,7 @@ class Prover:
         application = mended.application if mended.is_real else part_for(mended.application, {ref for _, ref in wanted})
         part = self._staged(application, f"{name}.{OBJECTS}")
         if wanted:
-            self._bench.keep(part.stage.file, to_yaml(*part.stage.objects))
+            self._executor.keep(part.stage.file, to_yaml(*part.stage.objects))
         return self._explorer.explore(part, _fitting(part, wanted), f"-{name}")
 
     # ── what to run ──────────────────────────────────────────────────────────────────────────────────────────

@@ -21,17 +21,17 @@ from cluster._survive.phrases import grouped
 from cluster._survive.report.result import Finding
 from cluster._survive.trials import grounds
 from cluster._survive.trials.cells import Incident
-from cluster._survive.trials.executor import Bench
+from cluster._survive.trials.executor import Executor
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.judging import FAILED, log_of
 
 
 def findings_of(
-    first: FirstRun, leads: Iterable[Lead], prover: Prover, bench: Bench, others: Iterable[Finding]
+    first: FirstRun, leads: Iterable[Lead], prover: Prover, executor: Executor, others: Iterable[Finding]
 ) -> tuple[Finding, ...]:
     """Returns the findings and the `others` by category, the worst of each first, and keeps their patches."""
     by_sentence: dict[str, Finding] = {}
-    for finding in (*_of_manifests(first), *(_of_lead(first, lead, prover, bench) for lead in leads), *others):
+    for finding in (*_of_manifests(first), *(_of_lead(first, lead, prover, executor) for lead in leads), *others):
         if same := by_sentence.get(finding.sentence):  # what no manifest can prevent is said once
             finding = replace(same, incidents=tuple(sorted({*same.incidents, *finding.incidents}, key=severity)))
         by_sentence[finding.sentence] = finding
@@ -65,7 +65,7 @@ def _of_manifests(first: FirstRun) -> Iterator[Finding]:
         yield replace(finding, is_fatal=mistake.is_fatal, event=mistake.event)
 
 
-def _of_lead(first: FirstRun, lead: Lead, prover: Prover, bench: Bench) -> Finding:
+def _of_lead(first: FirstRun, lead: Lead, prover: Prover, executor: Executor) -> Finding:
     setup, mend = first.setup, lead.mend
     of_its_workload = grounds.assumed_of(setup, setup.application.workloads[lead.cause.workload])
     account = replace(lead.account, assumes=(*lead.account.assumes, *of_its_workload))
@@ -82,7 +82,7 @@ def _of_lead(first: FirstRun, lead: Lead, prover: Prover, bench: Bench) -> Findi
         return replace(finding, mend_ground="assumed")
     names_namespace = setup.application.manifests[lead.cause.workload].names_namespace
     file = prover.patch_file(lead)
-    bench.keep(file, _patch_text(mend, names_namespace=names_namespace))
+    executor.keep(file, _patch_text(mend, names_namespace=names_namespace))
     finding = replace(finding, patch=file, proof=lead.proof, condition=mend.condition, cost=mend.cost)
     return replace(finding, mend_ground="assumed") if mend.condition else finding
 

@@ -23,7 +23,7 @@ class Step:
     is_proof: bool = False
 
 
-class Bench(Protocol):
+class Executor(Protocol):
     """Carries out what a study asks for."""
 
     def keep(self, name: str, text: str) -> str:

@@ -53,8 +53,8 @@ class Means:
     variables: Mapping[str, str] | None = None
 
 
-class Workshop:
-    """The `Bench` of a study. Setting `cancel` acts like Ctrl-C."""
+class PoolExecutor:
+    """The `Executor` of a study. Setting `cancel` acts like Ctrl-C."""
 
     def __init__(
         self,

@@ -13,7 +13,7 @@ from cluster._survive.command.request import survive
 from cluster._survive.sources.own_files import INDEX
 from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.answer_folder import AnswerFolder
-from cluster._survive.trials.pool_executor import Workshop
+from cluster._survive.trials.pool_executor import PoolExecutor
 from tests.cluster.survive.applications import budget, deployment, inside, service
 from tests.cluster.survive.test_diff import write
 
@@ -27,7 +27,7 @@ def project(tmp_path, monkeypatch):
         raise KeyboardInterrupt
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(Workshop, "perform", perform)
+    monkeypatch.setattr(PoolExecutor, "perform", perform)
     write(WEB, deployment(), service())
 
 

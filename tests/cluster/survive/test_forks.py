@@ -25,7 +25,7 @@ def test_every_observation_equals_that_of_a_run_by_itself(tmp_path, monkeypatch,
     drifting = {"topologySpreadConstraints": [rule | {"labelSelector": {"matchLabels": {"app": "web"}}}]}
     objects = deployment(container=HASTY, pod=drifting), service(), deployment("api", container=CAREFUL), service("api")
     (tmp_path / "app.yaml").write_text(to_yaml(*objects))
-    made, beginnings, perform = [], set(), pool_executor.Workshop.perform
+    made, beginnings, perform = [], set(), pool_executor.PoolExecutor.perform
 
     def recording(self, trials):
         for trial, seen in perform(self, trials):
@@ -33,7 +33,7 @@ def test_every_observation_equals_that_of_a_run_by_itself(tmp_path, monkeypatch,
             beginnings.add(self._order(trial).arguments["checkpoints"][0])
             yield trial, seen
 
-    monkeypatch.setattr(pool_executor.Workshop, "perform", recording)
+    monkeypatch.setattr(pool_executor.PoolExecutor, "perform", recording)
     monkeypatch.setattr(pool_executor, "CAN_FORK", can_fork)
     folder = capstan.survive(tmp_path / "app.yaml", world="sim", faults=faults, directory=tmp_path, jobs=2).folder
     trials = [trial for trial, _ in made]
