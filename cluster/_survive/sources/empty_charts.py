@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.custom_kinds import is_operated
@@ -17,7 +17,7 @@ from cluster._survive.sources.variants import is_workload, workloads_written_in
 def is_empty(chart: Path, reading: Reading) -> bool:
     if any(_leads_to_pods(manifest.object) for manifest in reading.manifests):
         return False
-    templates = (text for path, text in texts_of(chart) if path.parts[0] == "templates")
+    templates = (text for path, text in texts_of(chart) if _is_expected(path, reading))
     return any(workloads_written_in(text) for text in templates if "helm.sh/hook" not in text)
 
 
@@ -25,6 +25,14 @@ def as_unread(path: str, name: str = "", place: str = "") -> Unread:
     reason = "the chart has templates of workloads, and renders none of them"
     remedy = "correct its values, or give those that switch them on with --values or --set"
     return Unread(path, reason, remedy, object=name, place=place, is_empty=True)
+
+
+def _is_expected(file: PurePosixPath, reading: Reading) -> bool:
+    """Returns whether the workloads in this file of a chart or of its subcharts are meant to be rendered."""
+    is_library = file.parts[0] == "charts" and file.name.startswith("_")
+    if is_library and reading.manifests:
+        return False  # a chart may take only an Ingress from a library that can make workloads too
+    return file.parts[0] in ("templates", "charts") and "templates" in file.parts
 
 
 def _leads_to_pods(obj: Object) -> bool:

@@ -11,13 +11,12 @@ from itertools import islice
 from pathlib import Path
 
 from cluster._entrances.admin.objects.manifests import SUFFIXES
+from cluster._survive.sources import packages
 from cluster._survive.sources.left_out import Reason
 from cluster._survive.sources.own_files import own_files
 from cluster._survive.sources.templates import is_template
 
 _API_VERSION = re.compile(rb"""^[\s{-]*["']?apiVersion["']?\s*:""", re.MULTILINE)
-PACKAGED = re.compile(r"-v?\d+\.\d+\.\d+.*\.tgz$")
-"""`helm package` names its archives like this."""
 _MOST_SEARCHED = 2000
 """The folders that are searched for a manifest below one that is not entered. More would spare a needless note about a
 large node_modules, and would take longer."""
@@ -133,7 +132,7 @@ def _is_listed(file: Path) -> bool:
 def _is_unrendered(file: Path) -> bool:
     if file.suffix in (".yaml", ".yml", ".gotmpl") and "helmfile" in file.parent.name + file.name:
         return re.search(r"^(releases|helmfiles):", beginning_of(file), re.MULTILINE) is not None
-    return file.suffix == ".jsonnet" or PACKAGED.search(file.name) is not None
+    return file.suffix == ".jsonnet" or packages.is_package(file)
 
 
 def beginning_of(file: Path) -> str:

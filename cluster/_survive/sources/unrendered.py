@@ -11,9 +11,8 @@ from pathlib import Path
 from cluster._base.program import program
 from cluster._kubernetes.api.meta import name_of
 from cluster._survive.application.model import Manifest
-from cluster._survive.sources import charts
-from cluster._survive.sources.chart_values import texts_of
-from cluster._survive.sources.folders import PACKAGED, beginning_of
+from cluster._survive.sources import charts, packages
+from cluster._survive.sources.folders import beginning_of
 from cluster._survive.sources.installations import Rank, rank_of
 from cluster._survive.sources.left_out import Account, Reason, Unusable
 from cluster._survive.sources.variants import is_workload
@@ -25,6 +24,9 @@ _WORKLOAD = re.compile(
     re.IGNORECASE,
 )
 """A workload in Jsonnet, written out or made by a library, with its name unless that is computed."""
+_IMPORT = re.compile(r"""\bimport\s*['"]([\w./@-]+sonnet)['"]""")
+_COMMENT = re.compile(r"^[ \t]*(?://|#).*", re.MULTILINE)
+_FOR_MONITORING = re.compile("grafonnet|grafana-builder|dashboard|mixin", re.IGNORECASE)
 
 
 class Unrendered:
@@ -54,7 +56,7 @@ class Unrendered:
 
     def _of_package(self, file: Path) -> Unusable | None:
         name = _chart_name(file)
-        if name in self._charts or (os.access(file, os.R_OK) and not _is_installable(file)):
+        if name in self._charts or packages.installs_nothing(file):
             return None
         self._charts.add(name)  # its earlier versions follow
         command = f"{program()} survive {shlex.quote(charts.as_argument(file))}"
@@ -84,19 +86,24 @@ class Unrendered:
             return None
         project = next((above for above in file.parents if os.path.exists(above / "jsonnetfile.json")), file.parent)
         libraries = [folder for folder in (project / "lib", project / "vendor") if os.path.isdir(folder)]
-        text = _with_imports(file, libraries)
+        text, absent = _with_imports(file, libraries)
+        unknown = [name for name in absent if not _FOR_MONITORING.search(name)]
         names = set(map("".join, _WORKLOAD.findall(text)))
         if names and names <= self._workloads:
             return None
         is_tanka = file.name == "main.jsonnet" and "tanka" in text + beginning_of(file.with_name("spec.json"))
-        if is_tanka and (names or not re.search("grafonnet|dashboard|mixin", text, re.IGNORECASE)):
+        if is_tanka and (names or not _FOR_MONITORING.search(text)):
             words = "tk", "show", "--dangerous-allow-redirect", charts.as_argument(file.parent)
             return _piped(file, "it is an environment of Tanka", *words)
-        if not names:
+        if names:
+            # Unlike jsonnet itself, kubecfg finds the objects in a result of any shape.
+            options = [f"--jpath={folder}" for folder in libraries]
+            return _piped(file, "it has workloads in Jsonnet", "kubecfg", "show", *options, charts.as_argument(file))
+        if not unknown:
             return None
-        # Unlike jsonnet itself, kubecfg finds the objects in a result of any shape.
-        options = [f"--jpath={folder}" for folder in libraries]
-        return _piped(file, "it has workloads in Jsonnet", "kubecfg", "show", *options, charts.as_argument(file))
+        reason = f"it imports {unknown[0]}, which is not on the disk and may make workloads"
+        remedy = f"put that library into {project / 'vendor'}, as `jb install` does"
+        return Unusable(Reason.UNRENDERED, reason, place=str(file), remedy=remedy)
 
 
 def _piped(file: Path, text: str, *words: str) -> Unusable:
@@ -110,24 +117,24 @@ def _environments_in(helmfile: str) -> list[str]:
     return [name for indent, name in keys if indent == keys[0][0]]
 
 
-def _with_imports(file: Path, libraries: Sequence[Path]) -> str:
+def _with_imports(file: Path, libraries: Sequence[Path]) -> tuple[str, list[str]]:
+    """Returns the text of a file with all that it imports, and the imports that are not on the disk."""
     texts: dict[Path, str] = {}
-    waiting = [file]
+    waiting, absent = [file], []
     for each in map(_real, waiting):
-        if each not in texts:
-            texts[each] = beginning_of(each)
-            for name in re.findall(r"""\bimport\s*['"]([\w./@-]+sonnet)['"]""", texts[each]):
-                waiting.extend(folder / name for folder in (each.parent, *libraries))
-    return "\n".join(texts.values())
-
-
-def _is_installable(package: Path) -> bool:
-    description = next((text for path, text in texts_of(package) if str(path) == "Chart.yaml"), "")
-    return bool(description) and not re.search(r"^type: *library", description, re.MULTILINE)
+        if each in texts:
+            continue
+        texts[each] = beginning_of(each)
+        for name in _IMPORT.findall(_COMMENT.sub("", texts[each])):
+            places = [folder / name for folder in (each.parent, *libraries) if os.path.isfile(folder / name)]
+            waiting += places
+            if not places:
+                absent.append(name)
+    return "\n".join(texts.values()), absent
 
 
 def _chart_name(chart: Path) -> str:
-    return str(charts.description(chart).get("name")) if chart.is_dir() else PACKAGED.sub("", chart.name)
+    return str(charts.description(chart).get("name")) if chart.is_dir() else packages.chart_name(chart)
 
 
 def _version(file: Path) -> list[int]:

@@ -51,6 +51,10 @@ def test_examples_development_dashboards_and_what_was_rendered_are_not_missed():
     write("dev/shop.jsonnet", JSONNET)
     write("vendor/shop.jsonnet", JSONNET)
     write("board.jsonnet", """{expr: 'up{kind="Deployment"}'}""")
+    write("panels.jsonnet", "// import 'old.libsonnet'\nimport 'grafonnet/main.libsonnet'")
+    with tarfile.open("data-1.0.0.tgz", "w:gz") as archive:
+        archive.add("board.jsonnet")
+    write("cut-short.tgz", "no archive")
     write("source.jsonnet", JSONNET.replace("shop", "banner"))
     assert not unread()
 
@@ -67,3 +71,33 @@ def test_a_chart_is_missed_once_and_only_if_it_was_not_read_in_another_form():
     (part,) = unread()
     assert part.command.endswith("survive shop-1.10.0.tgz")
     assert not unread(part.path)
+
+
+def test_jsonnet_is_unread_until_its_library_shows_that_it_makes_no_workload():
+    write("shop.jsonnet", "(import 'team/app.libsonnet').new('shop')")
+    (part,) = unread()
+    assert "team/app.libsonnet" in part.reason
+    write("vendor/team/app.libsonnet", "{new(name): {kind: 'ConfigMap'}}")
+    assert not unread()
+
+
+@pytest.mark.slow
+def test_a_packaged_chart_is_known_by_its_contents():
+    shop()
+    with tarfile.open("latest.tgz", "w:gz") as archive:
+        archive.add("charts/shop", "shop")
+    assert not unread()
+    shutil.rmtree("charts")
+    assert [part.path for part in unread()] == ["latest.tgz"]
+
+
+@pytest.mark.slow
+def test_a_chart_whose_subchart_renders_no_workload_is_unread():
+    write("all/Chart.yaml", "apiVersion: v2\nname: all\nversion: 1.0.0\n")
+    write("all/templates/a.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\n")
+    write("all/charts/shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n")
+    write("all/charts/shop/templates/_library.tpl", '{{ define "pods" }}\nkind: Deployment\n{{ end }}')
+    assert not unread()
+    write("all/charts/shop/templates/a.yaml", "{{ if .Values.enabled }}\n" + workload("shop") + "\n{{ end }}")
+    assert [(part.path, part.is_empty) for part in unread()] == [("all", True)]
+    assert not unread(settings=["shop.enabled=true"])
