@@ -154,7 +154,9 @@ def _answer(
             editor = None if given.on else Editor(sources, found.application)
             survival = study(found.application, options, executor, found.stage, earlier, editor, provenance)
         notes = _all_notes([*sources.notes, *survival.notes], stated.place, executor.spoiled)
-        survival = replace(survival, other_productions=tuple(sources.other_productions))
+        survival = replace(
+            survival, other_productions=tuple(sources.other_productions), undeclared=tuple(sources.undeclared)
+        )
         survival = output.masked(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
         survival = replace(survival, files_with_secrets=tuple(sorted(output.files_with_secrets)))
         answer.write(survival, folder)

@@ -184,7 +184,8 @@ class Survival:
     that decides the `status`. `limits` has the seconds for each Service that has another `within`.
 
     `unread` has the parts of the application that could not be read, and `other_productions` the paths and
-    declarations that are for production like the one that was tried.
+    declarations that are for production like the one that was tried. The `undeclared` paths have workloads that Flux
+    or Argo CD does not deploy.
 
     Secret values are masked in all its texts. The `files_with_secrets` in its folder need one, and hold it."""
 
@@ -215,6 +216,7 @@ class Survival:
     provenance: Provenance = field(default_factory=Provenance, repr=False)
     safeguards: Mapping[str, Mapping[str, float]] = field(default_factory=dict, repr=False)
     other_productions: tuple[str, ...] = field(default=(), repr=False)
+    undeclared: tuple[str, ...] = field(default=(), repr=False)
 
     @property
     def assumes(self) -> set[str]:

@@ -123,6 +123,7 @@ class Account:
         self.main_parts: set[str] = set()
         """The unread paths that have more workloads than all that was taken beside them."""
         self.other_productions: list[str] = []
+        self.undeclared: list[str] = []
         self.origins: list[str] = []
         """What the workloads were taken from, apart from declarations. That is worth a note if one `has_chosen`."""
         self.has_chosen = False

@@ -82,6 +82,8 @@ class Sources:
     used_exclusions: set[str] = field(default_factory=set)
     other_productions: list[str] = field(default_factory=list)
     """The paths and declarations that were left out, although they are for production too."""
+    undeclared: list[str] = field(default_factory=list)
+    """The paths with workloads that no declaration deploys. A pipeline may deploy them all the same."""
 
     @property
     def scope(self) -> Scope:
@@ -102,6 +104,7 @@ class Sources:
         self.files.update(account.files())
         self.unread[:] = account.unread()
         self.other_productions[:] = distinct(account.other_productions)
+        self.undeclared[:] = sorted({path for path in account.undeclared if self.files[path]})
         self.main_parts.update(account.main_parts)
         self._learn_secrets(is_refused=bool(account.refusals or self.unread))
         for file, warnings in reader.warnings.items():

@@ -463,3 +463,14 @@ def test_a_declaration_is_excluded_by_the_file_in_which_it_is_written():
     kustomization("live", "../base")
     deployed(unread=["HelmRelease/default/web"])
     assert deployed(excluded=["base/web.yaml"])[0] == {"default/docs": 1}
+
+
+def test_workloads_that_no_declaration_deploys_are_named():
+    write("clusters/a/sync.yaml", sync("infra", "./infra"))
+    write("infra/banner.yaml", workload("banner"))
+    write("app/web.yaml", workload())
+    write("app/settings.yaml", thing("v1", "ConfigMap", "settings"))
+    write("examples/web.yaml", workload())
+    shop()
+    assert deployed()[1].undeclared == ["app/web.yaml", "charts/shop"]
+    assert deployed(".", "app", excluded=["charts"])[1].undeclared == []

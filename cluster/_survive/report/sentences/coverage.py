@@ -21,7 +21,9 @@ def extent(survival: Survival) -> str:
     if survival.unread:
         tried += f", and could not read {counted(len(survival.unread), 'more part')}"
     if survival.other_productions:
-        return f"{tried}. Also for production, but not tried: {listed(survival.other_productions)}."
+        tried += f". Also for production, but not tried: {listed(survival.other_productions)}"
+    if survival.undeclared:
+        tried += f". No declaration deploys the workloads in {listed(survival.undeclared)}, so they were left out"
     return f"{tried}."
 
 

@@ -10,18 +10,20 @@ from pathlib import Path
 from cluster._survive.application.unread import one_command
 from cluster._survive.phrases import distinct
 from cluster._survive.sources import kustomizations
+from cluster._survive.sources.chart_values import templates_of
 from cluster._survive.sources.charts import Helm
+from cluster._survive.sources.folders import beginning_of
 from cluster._survive.sources.gitops.checkout import Checkout, real
 from cluster._survive.sources.gitops.declarations import KUSTOMIZATION, is_declaration
 from cluster._survive.sources.gitops.following import Following, inputs_of
 from cluster._survive.sources.gitops.overrides import Overrides
 from cluster._survive.sources.gitops.references import References
 from cluster._survive.sources.gitops.roots import Roots
-from cluster._survive.sources.installations import Found, Installation, Rank, is_environment
+from cluster._survive.sources.installations import Form, Found, Installation, Rank, is_environment
 from cluster._survive.sources.left_out import Account, Reason
 from cluster._survive.sources.manifest_files import Reading
 from cluster._survive.sources.output_filter import OutputFilter
-from cluster._survive.sources.variants import identity_of
+from cluster._survive.sources.variants import identity_of, workloads_written_in
 
 
 class Deployed:
@@ -61,6 +63,8 @@ class Deployed:
                 free = [path for path in paths if named.isdisjoint(_real_paths(installation, path))]
             for path in set(paths).difference(free):
                 self._account_for(installation, path, read, named)
+                if installation not in found.components and self._may_be_missed(installation, path, named):
+                    self._account.undeclared.append(str(path))
             if free:
                 installation.texts = {file: text for file, text in installation.texts.items() if file in free}
                 rest.append(installation)
@@ -68,6 +72,19 @@ class Deployed:
             return Found(rest, unrendered=found.unrendered)
         self._account_for_unrendered(found.unrendered, read)
         return Found(rest)
+
+    def _may_be_missed(self, installation: Installation, path: Path, named: set[Path]) -> bool:
+        """Returns whether the path has workloads for production that share no file with a declaration."""
+        if self._apps or self._account.scope.excludes(path):
+            return False
+        if installation.included_by or installation.rank > Rank.UNMARKED:
+            return False
+        if not named.isdisjoint(_real_paths(installation, path)):
+            return False
+        texts = [beginning_of(file) for file in (path, *installation.parts)]
+        if installation.form is Form.CHART:
+            texts += [text for _, text in templates_of(path)]
+        return any(map(workloads_written_in, texts))
 
     def _account_for_unrendered(self, files: Iterable[Path], read: set[Path]) -> None:
         for file in files:
