@@ -27,6 +27,8 @@ timeline:
 - partition: {shape: minority-with-leader, of: members}
   for: 2s
 - wait: 6s
+- await: store term >= 4  # each fault has ended the term of a leader
+  within: 5s
 checks:
 - lease-not-early
 - one-leader-per-term

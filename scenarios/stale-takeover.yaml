@@ -35,4 +35,4 @@ timeline:
 checks:
 - replicas-not-exceeded
 - one-holder-per-lease
-- faults-hit: {atLeast: 1}
+- faults-hit: {atLeast: 150}
