@@ -56,7 +56,7 @@ class FaultState:
         self.paused = self.killed = False
         self.cpu = 0.0
         self.uses: list[Use] = []
-        """Its memory and disk, as its variables and the stress in force state them."""
+        """The container's memory and disk, as its variables and the stress in force state them."""
         self.node_memory = self.oom_score_adj = 0
         self.out_of_memory = False
         self.node_oom = ""

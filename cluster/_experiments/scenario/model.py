@@ -162,7 +162,9 @@ class PodClient:
 
 @dataclass(frozen=True, slots=True)
 class ApiserverLoad:
-    """`capacity` is the number of objects that each apiserver handles in a second."""
+    """The capacity of the apiservers, and what pods ask of them.
+
+    `capacity` is the number of objects that each apiserver handles in a second."""
 
     capacity: float
     workload_seats: int

@@ -20,7 +20,7 @@ Map = Mapping[str, Any]
 _PREFIX = "CAPSTAN_"
 _ENDINGS = [name.removeprefix(_PREFIX) for name in VARIABLES]
 _OF_CLIENTS = "CAPSTAN_READS"
-"""It is no misspelling of CAPSTAN_THREADS."""
+"""Own clients read this variable, so it is no misspelling of CAPSTAN_THREADS."""
 
 
 def first_in(data: object) -> str:

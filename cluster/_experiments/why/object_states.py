@@ -278,7 +278,9 @@ def _stall(causes: Causes, request: Write, creation: Write) -> list[Link]:
 
 
 def service_state(causes: Causes, subject: str, at: float) -> State:
-    """Its waits say why requests can fail: it has no endpoints, or one is on a machine that is off, or lacks CPU."""
+    """Returns the state of a Service.
+
+    Its waits say why requests can fail: it has no endpoints, or one is on a machine that is off, or lacks CPU."""
     changes, decisions = causes.indexes.changes, causes.indexes.decisions
     slices = _of_kinds(changes.descendants(subject, at), "EndpointSlice")
     if not slices:

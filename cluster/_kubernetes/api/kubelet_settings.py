@@ -23,7 +23,9 @@ _FIELDS = (*_BY_SIGNAL, _TRANSITION, _POD_GRACE, *_RESERVES)
 
 @dataclass(frozen=True, slots=True)
 class Threshold:
-    """It is met while fewer than `least` bytes are available. A hard one has no `grace`."""
+    """A threshold at which the kubelet evicts pods.
+
+    It is met while fewer than `least` bytes are available. A hard one has no `grace`."""
 
     signal: str
     least: int
@@ -33,7 +35,9 @@ class Threshold:
     """The reserved bytes that count as available, since nothing uses them."""
 
     def available(self, left: Mapping[str, int]) -> int:
-        """`left` is what the pods have left of their room. It is negative if they have taken of the reserve."""
+        """Returns the available bytes that the threshold is compared with.
+
+        `left` is what the pods have left of their room. It is negative if they have taken of the reserve."""
         return max(left[self.resource] + self.reserve, 0)
 
     @property

@@ -70,7 +70,9 @@ class Capacity:
             record(self._host, Decision(CAPACITY, "apiserver-caught-up"))
 
     def _overload(self, backlog: float) -> Decision:
-        """Its cause is the client that asks for most, among those of the user with the largest share."""
+        """Returns the record of an overload.
+
+        Its cause is the client that asks for most, among those of the user with the largest share."""
         by_user: dict[str, Counter[Address]] = {}
         for client, objects in self._queued.items():
             by_user.setdefault(user_of_host(client).name, Counter())[client] = objects

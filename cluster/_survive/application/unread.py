@@ -12,7 +12,7 @@ from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.refusals import refuse_all
 
 UNREAD = "unread"
-"""It begins the ID of such a part, as a cause begins that of a finding."""
+"""This word begins the ID of such a part, as a cause begins that of a finding."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -103,7 +103,9 @@ class Editor:
         return Draft(diff, str(root), application, {}, values)
 
     def _belongs(self, manifest: Manifest, source: str) -> bool:
-        """Of an object that several declarations install, only one was taken."""
+        """Returns whether the manifest was taken from this source.
+
+        Of an object that several declarations install, only one was taken."""
         return source in self._homes.get(Ref.of(manifest.object), [source])
 
     def _mend_entries(self, folder: DeclaredFolder, wishes: Sequence[Wish], files: Files) -> None:

@@ -14,7 +14,9 @@ _OF_VERDICT = ("faults", "failOn", "strict")
 
 @dataclass(frozen=True, slots=True)
 class Provenance:
-    """`version` is Capstan's. `options` has each as a text, by its name in survive.yaml, and `from_file` the names that
+    """The release and the options that made an answer.
+
+    `version` is Capstan's. `options` has each as a text, by its name in survive.yaml, and `from_file` the names that
     this file has stated. `manifests` is a digest of the application. What is not known is empty."""
 
     version: str = ""

@@ -22,7 +22,9 @@ Held = Mapping[str, float]
 
 
 class Safeguard(NamedTuple):
-    """Its lack is one of the causes that it `prevents`. It lengthens an outage under the faults that it `delays`.
+    """A setting that protects a workload.
+
+    Its lack is one of the causes that it `prevents`. It lengthens an outage under the faults that it `delays`.
     If it `is_gradual`, more seconds protect better. A delay beyond `most` seconds is no cost but a regression."""
 
     title: str

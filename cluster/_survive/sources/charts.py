@@ -125,7 +125,9 @@ def as_argument(path: Path | str) -> str:
 
 
 def _dependency_command(chart: Path) -> str:
-    """With a lock file, `helm dependency build` takes only repositories that were added before."""
+    """Returns the command that fetches a chart's dependencies.
+
+    With a lock file, `helm dependency build` takes only repositories that were added before."""
     commands = []
     if (chart / "Chart.lock").exists() or (chart / "requirements.lock").exists():
         for address in _repositories(chart):

@@ -81,7 +81,7 @@ class Taken:
 
 
 def is_defining(obj: Object) -> bool:
-    """Its workloads and Services make a piece a part of one application."""
+    """Returns whether the object ties its piece to one application, as workloads and Services do."""
     return is_workload(obj) or obj["kind"] == "Service"
 
 

@@ -10,7 +10,7 @@ import re
 from pathlib import Path, PurePath
 
 MARK = "unfilled-"
-"""It begins the word that stands for a placeholder."""
+"""This prefix begins the word that stands for a placeholder."""
 _SUFFIXES = (".tpl", ".tmpl", ".template", ".gotmpl", ".j2", ".jinja", ".jinja2", ".erb", ".tftpl", ".envsubst", ".in")
 _QUOTING_MANIFESTS = (".md", ".rst", ".adoc", ".html", ".txt", ".sh", ".go", ".py")
 _EXPRESSION = (

@@ -30,7 +30,7 @@ _FOR_MONITORING = re.compile("grafonnet|grafana-builder|dashboard|mixin", re.IGN
 
 
 class Unrendered:
-    """`manifests` are all that was read."""
+    """Accounts for the files of other tools, given the `manifests` that were read."""
 
     def __init__(self, manifests: Sequence[Manifest], account: Account) -> None:
         self._account = account

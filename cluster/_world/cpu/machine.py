@@ -56,7 +56,9 @@ class MachineCpu:
             self._plan()
 
     def set_faults(self, id: str, hogs: Mapping[str, float], *, is_paused: bool) -> None:
-        """`hogs` has cores by the ids of their rules."""
+        """Replaces the faults on a container's CPU.
+
+        `hogs` has cores by the ids of their rules."""
         if group := self._groups.get(id):
             self._advance()
             group.is_paused = is_paused

@@ -131,7 +131,9 @@ class CpuScheduler:
         return (self._period + 1) * PERIOD
 
     def _skip_periods(self, now: float) -> None:
-        """Without jobs all whole periods are alike, so one is run and the others are counted."""
+        """Advances over whole periods.
+
+        Without jobs all whole periods are alike, so one is run and the others are counted."""
         skipped = int(now / PERIOD) - self._period - 3
         if skipped <= 0:
             return

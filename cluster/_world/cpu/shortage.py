@@ -25,7 +25,9 @@ class Shortage:
         self.has_failed_probe = False
 
     def observe(self, group: Cgroup, now: float, own: Sequence[str], on_node: Sequence[str]) -> Decision | None:
-        """`own` has the ids of the rules that hog CPU in the container, and `on_node` those of all containers."""
+        """Returns a record if the shortage of a container has changed.
+
+        `own` has the ids of the rules that hog CPU in the container, and `on_node` those of all containers."""
         delay = now - group.queue[0].arrived - group.queue[0].done if group.queue else 0.0
         is_short = delay >= LEAST_DELAY or len(group.queue) >= MAX_QUEUE
         if group.is_paused or not is_short:

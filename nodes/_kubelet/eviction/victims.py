@@ -14,7 +14,9 @@ from nodes._kubelet.observed_state import EVICTED, Object, PodFailure
 
 @dataclass(frozen=True, slots=True)
 class PodUsage:
-    """`containers` has the bytes of each running container by resource, and `volumes` has those of each emptyDir."""
+    """The memory and disk that a pod uses.
+
+    `containers` has the bytes of each running container by resource, and `volumes` has those of each emptyDir."""
 
     pod: Object
     containers: Mapping[str, Mapping[str, int]]

@@ -51,7 +51,9 @@ async def stress(act: ActionContext) -> ActionResult:
 
 
 def _pod(node: str, seconds: float) -> dict[str, Any]:
-    """Its program ends by itself, in case the owner of the fault is killed."""
+    """Returns the pod that stresses a node.
+
+    Its program ends by itself, in case the owner of the fault is killed."""
     container = {"name": _NAME, "image": "busybox", "command": ["sleep", str(math.ceil(seconds + _STARTS_WITHIN))]}
     spec = {"nodeName": node, "restartPolicy": "Never", "terminationGracePeriodSeconds": 0, "containers": [container]}
     metadata = {"generateName": f"{_NAME}-{node}-", "namespace": _NAMESPACE}

@@ -83,7 +83,9 @@ class MaxUnavailable(Kind):
 
 
 class NoSurge(Kind):
-    """It is only a risk, because the owner may know of a reason that the manifests do not show."""
+    """A rollout stops the only pod before the next is ready.
+
+    It is only a risk, because the owner may know of a reason that the manifests do not show."""
 
     key = "no-surge"
     trait = "rollouts that stop the only pod first"

@@ -163,7 +163,9 @@ def _place_for(name: str, version: str, address: str) -> Path:
 
 
 def _possible_tops(folder: Path) -> list[Path]:
-    """Without Git, any folder above may be the top, as far as the current one."""
+    """Returns the folders that may be the top of the repository.
+
+    Without Git, any folder above may be the top, as far as the current one."""
     whole = real(folder)
     above = [whole, *whole.parents[:-1]]
     if with_git := [each for each in above if os.path.exists(each / ".git")]:

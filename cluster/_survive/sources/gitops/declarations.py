@@ -22,7 +22,9 @@ BY_HAND = "render it yourself, name the result, and exclude this part"
 
 
 def is_declaration(obj: Object) -> bool:
-    """Those of an export do not count, since it already has what they install."""
+    """Returns whether the object tells Flux or Argo CD to install something.
+
+    Those of an export do not count, since it already has what they install."""
     return obj["apiVersion"].partition("/")[0] in _GROUPS.get(obj["kind"], ()) and not is_exported(obj)
 
 

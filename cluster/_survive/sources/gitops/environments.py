@@ -14,7 +14,9 @@ _OWN_CLUSTER = ("in-cluster", "https://kubernetes.default.svc")
 
 
 class Environment(NamedTuple):
-    """`stem` is a declaration's kind and name without its environment, and `words` are those that may name that."""
+    """The environment and the cluster for which a declaration is meant.
+
+    `stem` is a declaration's kind and name without its environment, and `words` are those that may name that."""
 
     stem: tuple[str, ...]
     words: frozenset[str]

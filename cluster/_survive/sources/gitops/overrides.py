@@ -20,7 +20,9 @@ from cluster._survive.sources.output_filter import assignments_in
 
 @dataclass(frozen=True, slots=True)
 class Overrides:
-    """`charts` has the real paths of the charts that are meant. Without any, each is. `changed` has the results."""
+    """Adds the user's options for Helm to declared installations.
+
+    `charts` has the real paths of the charts that are meant. Without any, each is. `changed` has the results."""
 
     values: Sequence[str]
     settings: Sequence[str]

@@ -46,7 +46,9 @@ class Root:
 
 
 class Roots:
-    """`taken` are the roots whose objects are applied. `named` has the real paths of all that any declaration reads,
+    """Finds the declarations of a folder from which all others are reached.
+
+    `taken` are the roots whose objects are applied. `named` has the real paths of all that any declaration reads,
     in any environment, and of the declarations themselves."""
 
     def __init__(self, top: Path, found: Found, references: References, usual: Helm, account: Account) -> None:

@@ -93,7 +93,7 @@ class StartRequest(Request):
     volumes: tuple[MountedVolume, ...] = ()
     """Its volumes that are folders on a disk or in memory, unlike those of ConfigMaps and the like."""
     cpu: int = 0
-    """Its CPU limit in thousandths of a core, or 0."""
+    """The container's CPU limit in thousandths of a core, or 0."""
     node_memory: int = 0
     """The bytes that the containers of its machine may use together, or 0 for any amount."""
     oom_score_adj: int = 0
