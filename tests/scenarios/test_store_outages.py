@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+import capstan
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.main import main
@@ -76,3 +77,11 @@ def test_a_running_cluster_needs_the_same_options():
     check_supported(load("etcd-partial-partition"), "proc", ClusterSpec(store_options={"pre_vote": False}))
     with pytest.raises(UsageError, match="up --store-option blockingSync=true"):
         check_supported(load("etcd-stalled-disk"), "proc", ClusterSpec())
+
+
+def test_the_verdict_names_the_settings_that_a_running_cluster_lacks():
+    text = "{capstan: 1, cluster: {profile: kubernetes, options: {election: 5s}}, duration: 1s, checks: [converged]}"
+    with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
+        gap = cluster.run(text).gaps[0]
+    assert (gap.key, gap.facts) == ("settings-unapplied", {"settings": "profile: kubernetes, election: 5.0"})
+    assert "settings-unapplied" not in [gap.key for gap in capstan.run(text, world="sim").gaps]

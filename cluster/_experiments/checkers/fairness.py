@@ -136,6 +136,8 @@ def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, s
     """`applications` are those that checks have judged, and `store` says that the other checks judge the store only."""
     if not subjects.has_cluster or "timeline" not in (run.meta.phases or ("timeline",)):
         return
+    if run.meta.unapplied:
+        yield gap("settings-unapplied", settings=", ".join(run.meta.unapplied))
     faults = hitting(run)
     is_calm = not faults and not any(each.role == "change" for each in run.moments)
     if is_calm:

@@ -8,9 +8,10 @@ from dataclasses import dataclass, field
 WORDS: Mapping[str, str] = {
     "side-without-clients": "the partition had no clients {where}",
     "await-never-false": "`{condition}` was never false, so it shows no reaction to the fault",
+    "settings-unapplied": "the running cluster was not started with `{settings}`",
     "no-fault": "there was no fault",
     "no-hit": "no fault hit anything",
-    "no-pod-touched": "no pod was touched",
+    "no-pod-touched": "no pod of the application was touched",
     "application-untouched": "no pod was touched in {application}",
     "answered-while-down": "the client answered `ok` while `{fault}` kept every pod down",
     "no-request-during-fault": "no client asked during {faults}",

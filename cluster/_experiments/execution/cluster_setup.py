@@ -27,7 +27,7 @@ from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
 from cluster._experiments.scenario.federation import refusals
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
 from cluster._experiments.scenario.semantics import NO_COMMANDS, POD_ADDONS, misfits, queries, walk_steps
-from cluster._experiments.scenario.upstream import check_wipe, missing_store_flags, programs_of
+from cluster._experiments.scenario.upstream import check_wipe, missing_store_flags, programs_of, unapplied_settings
 from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
 from cluster._kubernetes.topology import store_config
@@ -214,6 +214,15 @@ async def delete_workload_data(context: RunContext) -> None:
     for name in dict.fromkeys(each.cluster for each in context.scenario.workloads):
         if name in context.member_names:
             await delete_workload_data(context.in_cluster(name))
+
+
+def unapplied(context: RunContext) -> tuple[str, ...]:
+    """Returns the scenario's settings that have no effect, because the cluster was running already."""
+    spec = context.environment.spec
+    if spec is None:
+        return ()
+    store = store_config(spec) if spec.engine == "raft" else spec.store_options
+    return unapplied_settings(context.scenario.shape, spec.profile, store)
 
 
 def stopped_before(context: RunContext) -> str:

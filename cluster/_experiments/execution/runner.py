@@ -376,6 +376,7 @@ class Runner:
             interrupted=self.log.interrupted,
             raised=self.log.raised,
             left_in_force=cluster_setup.stopped_before(context),
+            unapplied=cluster_setup.unapplied(context),
             problem_kind=self.log.problem_kind,
             pod_network=context.spec.pod_network,
         )

@@ -99,6 +99,8 @@ class Meta:
     """The parts of the cluster that a student's solution has replaced."""
     startup: float | None = None
     """The scenario's `startup` in seconds. Earlier releases did not record it."""
+    unapplied: tuple[str, ...] = ()
+    """The scenario's settings that the running cluster was not started with."""
 
 
 @dataclass(frozen=True)

@@ -10,12 +10,13 @@ from cluster._experiments.checkers.checker import Risk, Verdict
 from cluster._experiments.checkers.fairness import hitting
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
-from cluster._experiments.history.run import Run
+from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.measured import measured
 from cluster._experiments.report.stresses import shortfalls
 from cluster._experiments.report.verdict import painted, power_cuts, tag
 
 _MOST_WORDS = 80
+_LONGEST_FAULT = 160
 _LINES = """{title}
 {faults} {pods} {stress} {checks} {finding}
 {measured} {stale} {syncs}
@@ -71,13 +72,20 @@ def _faults(run: Run) -> list[str]:
     if not faults:
         changes = sum(event.role == "change" for event in run.moments)
         return [f"The timeline made {counted(changes, 'change')}." if changes else "No fault struck."]
-    first = faults[0].text or faults[0].name
+    first = _named(faults[0])
     if len(faults) == 1:
-        return [f"The fault was `{first}`.", "One fault struck."]
+        return [f"The fault was {first}.", "One fault struck."]
     spans = [(each.since, fault_end(each, run) - each.healing) for each in faults if not each.did("started")]
     most = max((sum(since == at or since < at < until for since, until in spans) for at, _ in spans), default=1)
     order = "one after the other" if most == 1 else f"with up to {most} at once"
-    return [f"{len(faults)} faults struck {order}, first `{first}`.", f"{len(faults)} faults struck {order}."]
+    return [f"{len(faults)} faults struck {order}, first {first}.", f"{len(faults)} faults struck {order}."]
+
+
+def _named(fault: InjectedFault) -> str:
+    text = fault.text or fault.name
+    if len(text) <= _LONGEST_FAULT or len(fault.targets) < 2:
+        return f"`{text}`"
+    return f"`{fault.action}` on {fault.targets[0]} and {len(fault.targets) - 1} more"
 
 
 def _pods(risk: Risk) -> str:

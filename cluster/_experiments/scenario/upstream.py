@@ -64,6 +64,17 @@ def missing_store_flags(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
     return [f"`up --store-option {_camel_case(name)}={str(value).lower()}`" for name, value in wanted.items()]
 
 
+def unapplied_settings(shape: ClusterShape, profile: str, store: Mapping[str, Any]) -> tuple[str, ...]:
+    """Returns the shape's settings that a running cluster with this profile and store was not started with.
+
+    Earlier releases ran such a scenario, so these are reported and not refused."""
+    numbers = {name: value for name, value in shape.options.items() if name not in STORE_FLAGS}
+    found = [f"{_camel_case(name)}: {value}" for name, value in numbers.items() if store.get(name) != value]
+    if shape.profile not in (profile, ClusterShape().profile):
+        found.insert(0, f"profile: {shape.profile}")
+    return tuple(found)
+
+
 def check_etcd_options(options: Mapping[str, Any], timing: Timing, place: str) -> None:
     """Raises UsageError for an option of the store's members that etcd lacks, or a value that it refuses."""
     for name, value in options.items():

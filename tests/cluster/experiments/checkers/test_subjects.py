@@ -318,7 +318,7 @@ def test_every_line_of_a_verdict_names_its_subject():
     for subject, line in zip(("application web", "Capstan's store", "the cluster"), lines[4:], strict=False):
         assert f"  {subject}: " in line
         assert f"ok: {subject}: " in junit(case, verdict)
-    assert "not tested: no pod was touched" in junit(case, verdict)
+    assert "not tested: no pod of the application was touched" in junit(case, verdict)
     assert to_data(from_data(to_data(verdict))) == to_data(verdict)
     assert from_data(to_data(verdict)).gaps == verdict.gaps
 

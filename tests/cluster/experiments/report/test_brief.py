@@ -40,7 +40,7 @@ def test_the_two_highest_gaps_are_shown_and_the_others_are_counted():
     assert checked_brief(run(strikes=[strike("kill", 1, 2)]), verdict).splitlines()[1:-1] == [
         "The fault was `kill it`. 1 check passed.",
         "Not real: a placeholder ran.",
-        "Not tested: no pod was touched.",
+        "Not tested: no pod of the application was touched.",
         "Not tested: no fault touched Capstan's store.",
         "`--details` shows 1 more gap.",
     ]
@@ -135,3 +135,10 @@ def test_run_and_check_leave_the_rest_to_details(tmp_path, monkeypatch, capsys):
     assert short.splitlines()[-1].startswith("folder: ")
     assert "ok        linearizable" in printed(*playing, "--details")
     assert "ok        linearizable" in printed("check", "run", "--details")
+
+
+def test_a_fault_on_many_pods_names_the_first_and_counts_the_others():
+    pods = tuple(f"pod/default/agent-{number}" for number in range(12))
+    fault = replace(strike("kill", 1, 2, name=f"kill {', '.join(pods)}"), targets=pods)
+    text = checked_brief(run(strikes=[fault]), Verdict("holds", "", (PASSED,)))
+    assert "The fault was `kill` on pod/default/agent-0 and 11 more." in text
