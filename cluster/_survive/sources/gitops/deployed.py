@@ -63,15 +63,20 @@ class Deployed:
                 free = [path for path in paths if named.isdisjoint(_real_paths(installation, path))]
             for path in set(paths).difference(free):
                 self._account_for(installation, path, read, named)
-                if installation not in found.components and self._may_be_missed(installation, path, named):
-                    self._account.undeclared.append(str(path))
             if free:
                 installation.texts = {file: text for file, text in installation.texts.items() if file in free}
                 rest.append(installation)
         if not is_whole:
             return Found(rest, unrendered=found.unrendered)
         self._account_for_unrendered(found.unrendered, read)
+        self._name_undeclared(found.installations, named)
         return Found(rest)
+
+    def _name_undeclared(self, installations: Iterable[Installation], named: set[Path]) -> None:
+        for installation in installations:
+            for path in installation.texts or [installation.path]:
+                if self._may_be_missed(installation, path, named):
+                    self._account.undeclared.append(str(path))
 
     def _may_be_missed(self, installation: Installation, path: Path, named: set[Path]) -> bool:
         """Returns whether the path has workloads for production that share no file with a declaration."""
