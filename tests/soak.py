@@ -19,6 +19,7 @@ from tests import lanes
 from tests.soak_batch import FAILED, PASSED, SKIPPED, STOP
 
 NOT_RUN = "not run"
+NICE_TIMEOUT = 3600
 
 
 class Case(NamedTuple):
@@ -107,9 +108,11 @@ def start(soak, batch, tests):
         environment[compiled.VARIABLE] = compiled.COMPILED
     # Real clusters have deadlines, so simulations give way to them.
     priority = [] if batch.lane == "proc" else ["nice"]
+    # Giving way can make a test ten times as long, which must not count as a hang.
+    patience = [f"--timeout={NICE_TIMEOUT}"] if priority else []
     with soak.log_of(batch).open("w") as log:
         return subprocess.Popen(
-            [*priority, *soak.pytest, f"--batch={order}", batch.file],
+            [*priority, *soak.pytest, *patience, f"--batch={order}", batch.file],
             cwd=lanes.ROOT,
             env=environment,
             stdin=subprocess.DEVNULL,
