@@ -22,8 +22,10 @@ def extent(survival: Survival) -> str:
         tried += f", and could not read {counted(len(survival.unread), 'more part')}"
     if survival.other_productions:
         tried += f". Also for production, but not tried: {listed(survival.other_productions)}"
-    if survival.undeclared:
-        tried += f". No declaration deploys the workloads in {listed(survival.undeclared)}, so they were left out"
+    if survival.undeclared and not survival.unread:  # an unread part may be their declaration
+        first, *others = survival.undeclared
+        places = f"{first} and {counted(len(others), 'more place')}" if others else first
+        tried += f". The workloads in {places} were left out, because no declaration that was read deploys them"
     return f"{tried}."
 
 
