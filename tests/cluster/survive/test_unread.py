@@ -19,6 +19,7 @@ from cluster._survive.sources.left_out import Account, Reason
 from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.harm import Harm
 from tests.cluster.survive.applications import CAREFUL, deployment, obj, service
+from tests.cluster.survive.test_gitops import sync
 from tests.kubernetes_binaries import require_kubernetes
 
 WEB = yaml.safe_dump_all([deployment(container=CAREFUL), service()])
@@ -208,3 +209,11 @@ def test_the_first_lines_claim_nothing_of_an_unread_declaration_or_another_produ
         f"api/prod-{name}/api.yaml": yaml.safe_dump(deployment("api", replicas=len(name))) for name in ("eu", "usa")
     }
     assert "Also for production, but not tried: repo/api/prod-usa." in report_of(survive(regions)).verdict
+
+
+@pytest.mark.slow
+def test_the_first_lines_name_undeclared_workloads_unless_an_unread_part_may_deploy_them(survive):
+    files = {"clusters/a/web.yaml": yaml.safe_dump(sync("web", "./web")), **alone(API)}
+    assert "The workloads in repo/api/api.yaml were left out" in report_of(survive(files)).verdict
+    files["clusters/a/more.yaml"] = yaml.safe_dump(sync("more", "./gone"))
+    assert "were left out" not in report_of(survive(files)).verdict
