@@ -13,6 +13,7 @@ from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.history.record import NEVER, Failure, Operation
 from cluster._experiments.history.run import Run
+from cluster._experiments.report import failover_clocks
 from cluster._experiments.report.compare import compare
 from cluster._experiments.report.page import Limits, render_report
 from cluster._experiments.why.explainer import Explainer
@@ -601,8 +602,11 @@ def test_a_client_has_one_row_and_a_request_is_drawn_until_its_timeout(browser, 
 
 
 @pytest.mark.soak
-def test_many_faults_do_not_make_the_page_taller(browser: Browser, tmp_path: Path) -> None:
+def test_many_faults_do_not_make_the_page_taller(browser: Browser, tmp_path: Path, monkeypatch) -> None:
     run = cluster_run()
+    # The copies of one fault lose the node only once, so its failover is copied too.
+    failovers = failover_clocks.node_failovers
+    monkeypatch.setattr(failover_clocks, "node_failovers", lambda *given: list(failovers(*given)) * 40)
     many = tuple(replace(run.strikes[0], id=f"s{n}") for n in range(40))
     (tmp_path / "p.html").write_text(render_report(replace(run, strikes=many), verdict()))
     browser.open(tmp_path / "p.html", READY)

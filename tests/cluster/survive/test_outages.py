@@ -93,7 +93,7 @@ def test_an_upgrade_meets_a_budget_over_a_jobs_pod_a_full_quota_and_a_canary(tmp
     survival = survive(app, tmp_path, "upgrade")
     assert texts(survival, "upgrade") == {"job": "blocks the drain", "sound": "unharmed", "canary": "down for 10 s"}
     assert causes(survival) == {("job", "budget-cannot-count"): True, ("canary", "no-disruption-budget"): True}
-    assert survival.flaws[1].event.startswith("CalculateExpectedPodCountFailed")
+    assert survival.flaws[0].event.startswith("CalculateExpectedPodCountFailed")  # a stall leads the list
 
 
 def test_a_hang_is_blamed_on_what_lets_it_last(tmp_path):
