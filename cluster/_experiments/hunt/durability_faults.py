@@ -51,22 +51,20 @@ def _sync_dropped(c: Choice) -> list[Entry]:
     return [*c.lasting(disk=pods, way="sync-drop", blocking=True), restart]
 
 
-def _cut_after_sending(c: Choice, pods: str, write: int, leader: str) -> list[Entry]:
+def _cut_after_sending(c: Choice, pods: str, write: Entry, leader: str) -> list[Entry]:
     """Cuts the power at a write, which is lost. So the pod has stored nothing beyond the answer that it sent before.
 
     The leader is cut off before the pod is back, or it would repeat what the pod has forgotten."""
-    point = {"calls": ["write"], "n": write, **_order(c), "untilReady": False, "within": _ELECTION}
+    point = {"calls": ["write"], **write, **_order(c), "untilReady": False, "within": _ELECTION}
     return [{"crashPoint": pods, **point}, *c.lasting(partition=[leader, c.others(leader)])]
 
 
-def _after_a_vote(c: Choice) -> tuple[str, int]:
-    """Returns the pods to watch in an election, and the write at which a voter would store the winner's first entry.
+def _after_a_vote(c: Choice) -> Entry:
+    """Returns the write of an election at which a voter would store the winner's first entry.
 
     A voter that stores the term and its vote in two writes is the first of all pods to make a third. If it stores them
-    in one, the winner is the first to make a second. So only one pod is watched then, which is a guess at the voter."""
-    model = c.model
-    guess = c.rng.choice(model.names or [f"1 of {model.everyone}"])
-    return c.rng.choice(((guess, 2), (model.everyone, 3)))
+    in one, the winner is the first to make a second, and the voter is the next."""
+    return c.rng.choice(({"n": 2, "spare": 1}, {"n": 3}))
 
 
 def _voter_cut(c: Choice) -> list[Entry]:
@@ -78,7 +76,7 @@ def _voter_cut(c: Choice) -> list[Entry]:
     late, apart = "old-leader-cut-off", "all-apart"
     is_back = {"when": f"pods {model.selector} ready >= {model.size}"}
     off = round(c.rng.uniform(0.1, 0.5), 1)  # the voter gets its power back at once, so the lag must not be much longer
-    cut = _cut_after_sending(c, *_after_a_vote(c), _leader(c))
+    cut = _cut_after_sending(c, model.everyone, _after_a_vote(c), _leader(c))
     return [
         {"partition": [model.everyone] * 2, "name": apart},
         {"partition": [leader, c.others(leader)], "name": late},
@@ -100,7 +98,7 @@ def _acknowledger_cut(c: Choice) -> list[Entry]:
     return [
         {"partition": [lagging, model.everyone], "name": name},
         {"wait": 0.5},
-        *_cut_after_sending(c, followers, c.rng.randint(2, 6), leader),
+        *_cut_after_sending(c, followers, {"n": c.rng.randint(2, 6)}, leader),
         {"heal": name},
     ]
 

@@ -439,6 +439,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "targets": _targets_field("pods"),
             "n": FieldSpec("integer", "number of the call, from 1", 1, most=10**9),
             "upTo": FieldSpec("integer", "repeat it for each number from `n` up to this one", 0, least=0, most=10**9),
+            "spare": FieldSpec("integer", "spare the first so many pods that reach the call", 0, least=0, most=1000),
             "calls": FieldSpec("words", "calls that count; default: all three", (), choices=CRASH_CALLS),
             "volume": FieldSpec("text", "only the volume with this mountPath or name", ""),
             "files": FieldSpec("words", "only these files or folders, from the top of the volume: wal/*", ()),

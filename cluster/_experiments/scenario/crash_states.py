@@ -10,7 +10,7 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario, Step
 
 CHECK = "crash-states"
-_OF_LIVE_CUTS = ("n", "upTo", "calls", "volume", "files", "containers", "unsynced", "restart", "untilReady")
+_OF_LIVE_CUTS = ("n", "upTo", "spare", "calls", "volume", "files", "containers", "unsynced", "restart", "untilReady")
 _OF_RECORDS = ("states", "search")
 
 

@@ -23,6 +23,7 @@ class Member:
         self.peers = [each for each in NAMES if each != self.name]
         self.term, self.vote, self.log, self.commit = 0, None, [[0, None]], 0
         self.next, self.waiting, self.addresses, self.inbox = {}, {}, {}, socket.socket(type=socket.SOCK_DGRAM)
+        self.greeting = 0
         self.recover()
         self.become("follower")
         self.postpone()
@@ -87,6 +88,8 @@ class Member:
         if "kind" not in message:
             return self.on_request(message, address)
         self.addresses[message["name"]] = address
+        if message["kind"] == "hello":
+            return None
         is_newer = message["term"] > self.term
         if is_newer:
             self.term, self.vote = message["term"], None
@@ -143,9 +146,17 @@ class Member:
         self.waiting[len(self.log)] = request, address
         return self.propose([request["key"], request["value"]] if request["f"] == "add" else None)
 
+    def greet(self):
+        """A reboot changes the pod's address. Peers learn it at once, as they do when a real server dials them."""
+        for peer in self.peers:
+            self.send(peer, kind="hello")
+        self.greeting = time.monotonic() + 0.1
+
     def run(self):
         while True:
-            if select.select([self.inbox], [], [], max(0, self.due - time.monotonic()))[0]:
+            if time.monotonic() >= self.greeting:
+                self.greet()
+            if select.select([self.inbox], [], [], max(0, min(self.due, self.greeting) - time.monotonic()))[0]:
                 with suppress(ConnectionError):
                     data, address = self.inbox.recvfrom(65536)
                     self.receive(json.loads(data), address)

@@ -98,12 +98,22 @@ async def crash_point(act: ActionContext) -> ActionResult:
         return await record(act)
     n, calls = act.arg("n"), tuple(act.arg("calls")) or CRASH_CALLS
     pods, rule = await containers.on_volumes(act, CrashPoint(calls=calls, n=n))
-    rules = await act.install_rules([replace(rule, src=pods)])
+    spare = act.arg("spare")
+    if spare and spare >= len(pods):
+        raise act.usage_error(f"`spare` leaves none of {join_names(pods)}", "lower it, or name more pods")
+    # A pod waits at the call until its rule ends, so only a pod with a rule of its own can be spared.
+    groups = [(pod,) for pod in pods] if spare else [pods]
+    rules = list(await act.install_rules([replace(rule, src=group) for group in groups]))
+    end = asyncio.get_running_loop().time() + act.time_limit(CRASH_POINT_TIMEOUT)
     try:
-        progress = await _count(act, rules[0])
+        first, progress = await _count(act, rules, end)
+        while spare and progress.is_reached:
+            await act.undo_rules([first])()
+            rules.remove(first)
+            spare -= 1
+            first, progress = await _count(act, rules, end)
         if not progress.is_reached:
-            counts = (await act.context.world.fault_counts()).get(rules[0], ())
-            hits = [row for row in counts if why_out_of_reach(row[1])]
+            hits = await _out_of_reach(act, rules)
             hits = hits or [(join_names(pods), f"made only {progress.count} of {n} calls", 0, 0)]
             name = f"crash point {n} of {join_names(pods)}"
             return ActionResult(name, pods, (), act.plain_args(), hits=hits, evidence="done", names_its_moment=True)
@@ -122,16 +132,24 @@ async def crash_point(act: ActionContext) -> ActionResult:
     return replace(off, name=name, undo=None, names_its_moment=True)
 
 
-async def _count(act: ActionContext, rule: str) -> CrashProgress:
-    """Waits until the crash point is reached, proves to be out of reach, or the time limit is over."""
+async def _count(act: ActionContext, rules: Sequence[str], end: float) -> tuple[str, CrashProgress]:
+    """Waits until a crash point is reached, proves to be out of reach, or the time is over.
+
+    Returns the rule that has come furthest, with its progress."""
     world, loop = act.context.world, asyncio.get_running_loop()
-    end = loop.time() + act.time_limit(CRASH_POINT_TIMEOUT)
-    is_out_of_reach = any(why_out_of_reach(row[1]) for row in (await world.fault_counts()).get(rule, ()))
+    is_out_of_reach = bool(await _out_of_reach(act, rules))
     while True:
-        progress = (await world.crash_points()).get(rule, CrashProgress())
+        known = await world.crash_points()
+        candidates = [(rule, known.get(rule, CrashProgress())) for rule in rules]
+        first, progress = max(candidates, key=lambda each: each[1].count)
         if progress.is_reached or is_out_of_reach or loop.time() >= end:
-            return progress
+            return first, progress
         await asyncio.sleep(_POLL_INTERVAL)
+
+
+async def _out_of_reach(act: ActionContext, rules: Sequence[str]) -> list[tuple[str, str, int, int]]:
+    counts = await act.context.world.fault_counts()
+    return [row for rule in rules for row in counts.get(rule, ()) if why_out_of_reach(row[1])]
 
 
 def _pod(act: ActionContext, name: str) -> Mapping[str, Any]:

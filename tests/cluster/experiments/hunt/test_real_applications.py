@@ -187,18 +187,18 @@ def test_a_voter_loses_power_only_when_the_old_leader_is_back():
 
 
 @pytest.mark.parametrize(
-    ("kind", "everyone", "guesses"),
+    ("kind", "everyone"),
     [
-        ("StatefulSet", "pod:db-0, pod:db-1, pod:db-2", ["pod:db-0", "pod:db-1", "pod:db-2"]),
-        ("Deployment", "pods:default/app=db", ["1 of pods:default/app=db"]),
+        ("StatefulSet", "pod:db-0, pod:db-1, pod:db-2"),
+        ("Deployment", "pods:default/app=db"),
     ],
 )
-def test_a_second_write_is_awaited_in_one_pod_since_the_winner_makes_it_first(kind, everyone, guesses):
+def test_a_second_write_is_spared_once_since_the_winner_makes_it_first(kind, everyone):
     scenario = hunt(workload(kind=kind, replicas=3), leader=ASKED)
     plan = plan_of(scenario, 0, "proc")
     moves = [faults_of(scenario, replace(plan, lanes=((Move("voter-cut", key, 0),),)))[0] for key in range(30)]
-    points = {(each["crashPoint"], each["n"]) for each in walk(moves) if "crashPoint" in each}
-    assert points == {(everyone, 3), *((pod, 2) for pod in guesses)}
+    points = {(each["crashPoint"], each["n"], each.get("spare")) for each in walk(moves) if "crashPoint" in each}
+    assert points == {(everyone, 3, None), (everyone, 2, 1)}
 
 
 def test_no_operation_takes_data_or_more_pods_than_it_may():
