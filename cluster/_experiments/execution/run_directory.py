@@ -275,7 +275,8 @@ def _meta(data: dict[str, Any]) -> Meta:
     known = {field.name for field in fields(Meta)}
     values = {name: value for name, value in data.items() if name in known}
     values["phases"] = {name: tuple(span) for name, span in values.get("phases", {}).items()}
-    values |= {name: tuple(values.get(name, ())) for name in ("stand_ins", "own_images", "api_workloads", "labs")}
+    sequences = "stand_ins", "own_images", "api_workloads", "labs", "unapplied"
+    values |= {name: tuple(values.get(name, ())) for name in sequences}
     values.setdefault("interrupted", values.get("problem") == "it was interrupted")  # earlier releases had only words
     return Meta(**values)
 
