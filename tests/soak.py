@@ -178,10 +178,17 @@ def parse(words):
     return options
 
 
+def interrupt_once(number, frame):
+    """A second signal, as `timeout` sends one, would end the soak before it has stopped all of its batches."""
+    for each in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(each, signal.SIG_IGN)
+    raise KeyboardInterrupt
+
+
 def main():
     options = parse(sys.argv[1:])
     for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, signal.default_int_handler)
+        signal.signal(number, interrupt_once)
     soak = Round(options.seeds)
     for word in options.words:
         if not any(word in case.test for case in soak.cases):

@@ -38,7 +38,8 @@ def test_c():
     if os.path.exists("stop"):
         try:
             os.kill(os.getppid(), signal.SIGINT)
-            time.sleep(600)
+            for _ in range(6000):  # a signal that comes just before a sleep is handled only after it
+                time.sleep(0.1)
         except KeyboardInterrupt:  # as a command does that runs in this process
             assert False
 def test_d(): pytest.skip("no server")
