@@ -132,7 +132,8 @@ class Supervisor:
         loop = asyncio.get_running_loop()
         ready = self._begin_boot(record)
         # Before anything is awaited: then the settings of hosts that start together have the addresses of all of them.
-        version = self.broadcaster.send_nowait({"op": "peers", "set": self._entry(record), "gone": []})
+        directive = {"op": "peers", "set": self._entry(record), "gone": [], "booting": record.name}
+        version = self.broadcaster.send_nowait(directive)
         own_end, child_end = socket.socketpair()
         protocol = FrameProtocol(lambda m: self.on_message(channel, m), lambda: channel.release())
         channel = ProcessChannel(record, protocol)

@@ -102,6 +102,7 @@ class ZmqBus(LocalEnd):
         self.loop.call_soon(self._drain)
         network.on_peers(self.peer_changed)
         network.on_peer_ended(self.peer_ended)
+        network.on_peer_booting(self._reconnect)
 
     def _bind(self, me: PeerAddress) -> zmq.Socket[bytes]:
         sock: zmq.Socket[bytes] = self.context.socket(zmq.ROUTER)
@@ -247,6 +248,11 @@ class ZmqBus(LocalEnd):
         if peer_socket is not None and peer_socket.peer != self.network.peers.get(name):
             del self.peer_sockets[name]
             peer_socket.close()
+
+    def _reconnect(self, name: Address) -> None:
+        peer_socket = self.peer_sockets.get(name)
+        if isinstance(peer_socket, PeerSocket):
+            peer_socket.reconnect()
 
     # ── closed ports ─────────────────────────────────────────────────────────────────────────────────────────
 

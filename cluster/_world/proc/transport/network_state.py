@@ -3,7 +3,8 @@
 The supervisor keeps it up to date by directives on the control socket, which no fault affects:
 
     {op: rules, version, lamport, rules: [rule, ...]}      all that are in force (faults.to_data)
-    {op: peers, version, lamport, set: {name: [machine, ip, port, key]}, gone: [name, ...]}
+    {op: peers, version, lamport, set: {name: [machine, ip, port, key]}, gone: [name, ...],
+      booting: name}                                       `booting` only before a host's new process starts
     {op: ports, version, lamport, closed: [name, ...], cleared: [name, ...], ended: name or ""}
     {op: skew,  version, lamport, machine, skew: [offset, rate, since]}
     {op: drift, version, lamport, machine, rate}
@@ -141,6 +142,7 @@ class NetworkState:
         self._on_rules: list[Callable[[], None]] = []
         self._on_peers: list[Callable[[str], None]] = []
         self._on_peer_ended: list[Callable[[str], None]] = []
+        self._on_peer_booting: list[Callable[[str], None]] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._expiry: asyncio.TimerHandle | None = None
         self._reporting: asyncio.TimerHandle | None = None
@@ -271,15 +273,7 @@ class NetworkState:
         if op == "rules":
             self._rules(message["rules"])
         elif op == "peers":
-            for name, entry in message["set"].items():
-                peer = self.peers[name] = PeerAddress(*entry)
-                self._known_ips.add(peer.ip)
-                self.keys.set(name, peer.key)
-                self._peer_changed(name)
-            for name in message["gone"]:
-                self.peers.pop(name, None)
-                self.keys.drop(name)
-                self._peer_changed(name)
+            self._peers_changed(message)
         elif op == "ports":
             self._ports_changed(message)
         elif op == "disable":
@@ -301,6 +295,24 @@ class NetworkState:
         for tap in self.taps.values():
             if self._loop is not None and tap.wants(src, dst, kind):
                 tap.copy(frame, self._loop)
+
+    def _peers_changed(self, message: Message) -> None:
+        for name, entry in message["set"].items():
+            peer = self.peers[name] = PeerAddress(*entry)
+            self._known_ips.add(peer.ip)
+            self.keys.set(name, peer.key)
+            self._peer_changed(name)
+        for name in message["gone"]:
+            self.peers.pop(name, None)
+            self.keys.drop(name)
+            self._peer_changed(name)
+        if "booting" in message:
+            for callback in self._on_peer_booting:
+                callback(message["booting"])
+
+    def on_peer_booting(self, callback: Callable[[str], None]) -> None:
+        """Calls back with the name of each host for which a new process is about to start."""
+        self._on_peer_booting.append(callback)
 
     def _peer_changed(self, name: str) -> None:
         for callback in self._on_peers:

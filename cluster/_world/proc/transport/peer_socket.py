@@ -43,9 +43,13 @@ class PeerSocket:
         self._shut = False
         self._waiting: deque[QueuedFrame] = deque()
         self._timer: asyncio.TimerHandle | None = None
+        self._connect()
+
+    def _connect(self) -> None:
+        bus, peer = self.bus, self.peer
         sock = self._sock = bus.context.socket(zmq.DEALER)
         sock.setsockopt(zmq.LINGER, 0)
-        sock.setsockopt(zmq.SNDHWM, queue)
+        sock.setsockopt(zmq.SNDHWM, self._queue)
         sock.setsockopt(zmq.RCVHWM, 1)
         sock.setsockopt(zmq.IMMEDIATE, 1)
         sock.setsockopt(zmq.RECONNECT_IVL, RECONNECT[0])
@@ -60,6 +64,17 @@ class PeerSocket:
         self._fd = int(sock.getsockopt(zmq.FD))
         # Not pyzmq's Python wrapper, which costs as much as the sending itself.
         self._push: Callable[[bytes, int], Any] = zmq.backend.Socket.send.__get__(sock)
+
+    def reconnect(self) -> None:
+        """Gives up the connection to a process that has ended. The messages that wait go on waiting.
+
+        Until ZeroMQ's thread has noticed that end, the old socket would take messages for the next process, and lose
+        them."""
+        self._loop.remove_reader(self._fd)
+        self._sock.close(0)
+        self._connect()
+        if self._waiting:
+            self._flush_when_connected()
 
     def send(self, frame: bytes, kind: str, id: int, way: SharedWay | None = None) -> None:
         if self._shut:
@@ -80,8 +95,11 @@ class PeerSocket:
         self._waiting.append((frame, kind, id, way))
         if self._timer is None:
             self._timer = self._loop.call_later(HOLD, self._give_up, self._loop.time() + _HOLD_FOR_LISTENER)
-            self._loop.add_reader(self._fd, self._flush)
-            self._loop.call_soon(self._flush)  # the signal may have passed already
+            self._flush_when_connected()
+
+    def _flush_when_connected(self) -> None:
+        self._loop.add_reader(self._fd, self._flush)
+        self._loop.call_soon(self._flush)  # the signal may have passed already
 
     def _flush(self) -> None:
         if self._timer is None:
