@@ -149,7 +149,8 @@ async def _count(act: ActionContext, rules: Sequence[str], end: float) -> tuple[
 
 async def _out_of_reach(act: ActionContext, rules: Sequence[str]) -> list[tuple[str, str, int, int]]:
     counts = await act.context.world.fault_counts()
-    return [row for rule in rules for row in counts.get(rule, ()) if why_out_of_reach(row[1])]
+    rows = [row for rule in rules for row in counts.get(rule, ())]
+    return [(src, dst, hit, passed) for src, dst, hit, passed in rows if why_out_of_reach(dst)]
 
 
 def _pod(act: ActionContext, name: str) -> Mapping[str, Any]:
