@@ -10,6 +10,7 @@ import random
 import select
 import socket
 import sys
+import threading
 import time
 from contextlib import suppress
 
@@ -23,7 +24,7 @@ class Member:
         self.peers = [each for each in NAMES if each != self.name]
         self.term, self.vote, self.log, self.commit = 0, None, [[0, None]], 0
         self.next, self.waiting, self.addresses, self.inbox = {}, {}, {}, socket.socket(type=socket.SOCK_DGRAM)
-        self.greeting = 0
+        self.greeting, self.resolved = 0, {}
         self.recover()
         self.become("follower")
         self.postpone()
@@ -57,9 +58,9 @@ class Member:
         self.due = time.monotonic() + (0.1 if self.role == "leader" else random.uniform(1, 2))
 
     def send(self, to, **message):
-        with suppress(OSError):
+        with suppress(OSError, KeyError):
             if isinstance(to, str):
-                to = self.addresses.get(to) or (socket.gethostbyname(f"{to}.db"), PORT)
+                to = self.addresses.get(to) or self.resolved[to]
             self.inbox.sendto(json.dumps({"term": self.term, "name": self.name, **message}).encode(), to)
 
     def on_timeout(self):
@@ -152,7 +153,16 @@ class Member:
             self.send(peer, kind="hello")
         self.greeting = time.monotonic() + 0.1
 
+    def resolve(self, peer):
+        """Runs in a thread. A power cut may take kube-dns, and a lookup of 5 s would then miss the whole election."""
+        while peer not in self.addresses:
+            with suppress(OSError):
+                self.resolved[peer] = socket.gethostbyname(f"{peer}.db"), PORT
+            time.sleep(0.1)
+
     def run(self):
+        for peer in self.peers:
+            threading.Thread(target=self.resolve, args=[peer], daemon=True).start()
         while True:
             if time.monotonic() >= self.greeting:
                 self.greet()
