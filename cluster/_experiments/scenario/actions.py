@@ -493,7 +493,11 @@ ACTIONS: Mapping[str, ActionSpec] = {
     "drain": ActionSpec(
         "Cordon nodes, then evict their pods, node by node. It gives up on a node after `within`, by default 30s.",
         "machine",
-        {"targets": _targets_field("workers"), "watch": _WATCH_BUDGETS},
+        {
+            "targets": _targets_field("workers"),
+            "watch": _WATCH_BUDGETS,
+            "keepFinished": FieldSpec("flag", "leave the pods that have succeeded or failed where they are", False),
+        },
         reversible=True,
         gives_up=True,
         is_slow=True,

@@ -207,6 +207,9 @@ def _drain(course: Course) -> list[Entry]:
     everything = course.setup.application.workloads.values()
     limit = 10.0 + course.start_time(everything) + max(map(stop_delay, everything))
     drain = {"drain": f"node-of:{course.workloads[0].pods}", "within": course.seconds(limit), **_EVICTING}
+    # A Job's finished pod can keep a budget from allowing any eviction. If it lay on this node and went first, this
+    # drain would end, although that of every other node would not.
+    drain["keepFinished"] = True
     return [course.lag(), drain, *_blind_starts(course), course.wait(LAG + 1.0), course.answering(), "heal"]
 
 

@@ -96,6 +96,21 @@ def test_an_upgrade_meets_a_budget_over_a_jobs_pod_a_full_quota_and_a_canary(tmp
     assert survival.flaws[0].event.startswith("CalculateExpectedPodCountFailed")  # a stall leads the list
 
 
+@pytest.mark.parametrize("jobs_node", ["one", "two"])
+def test_a_budget_over_a_jobs_pod_blocks_the_drain_wherever_that_pod_lies(jobs_node, tmp_path):
+    migration = job()
+    migration["spec"]["template"]["spec"]["nodeName"] = jobs_node
+    nodes = node("one", "a"), node("two", "a")
+    survival = survive(
+        application(deployment(container=CAREFUL), service(), budget(), migration, *nodes), tmp_path, "drain"
+    )
+    assert (texts(survival, "drain"), causes(survival)) == (
+        {"": "blocks the drain"},
+        {("", "budget-cannot-count"): True},
+    )
+    assert verdict_of(tmp_path / "drain-web.yaml").outcome == "violated"
+
+
 def test_a_hang_is_blamed_on_what_lets_it_last(tmp_path):
     late = {"livenessProbe": {"httpGet": {"port": 80}, "initialDelaySeconds": 40, "periodSeconds": 4}}
     store = deployment(replicas=1, container=CAREFUL | late | {"image": "example/mysql"})

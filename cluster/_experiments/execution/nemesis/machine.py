@@ -13,6 +13,7 @@ from cluster._experiments.execution.nemesis.action import ActionContext, ActionR
 from cluster._experiments.execution.nemesis.evictions import Evictor, current, watches_budgets
 from cluster._experiments.history.run import Eviction
 from cluster._kubernetes.api.meta import Object, controller_of, name_of, uid_of
+from cluster._kubernetes.api.views import pod_terminal
 
 EVICTION_TIMEOUT = 30.0
 """Seconds after which a drain gives up on pods that are still there, unless its entry has `within`."""
@@ -119,6 +120,8 @@ async def _empty(act: ActionContext, evictor: Evictor, machine: str) -> set[str]
     while True:
         pods = (await client.list("Pod", fields=f"spec.nodeName={machine}"))["items"]
         pods = [p for p in pods if (controller_of(p) or {}).get("kind") != "DaemonSet"]
+        if act.arg("keepFinished"):
+            pods = [pod for pod in pods if not pod_terminal(pod)]
         evictor.keep_only(pods)
         if not pods or loop.time() >= end:
             return set(map(uid_of, pods))
