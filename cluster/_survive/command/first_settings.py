@@ -49,7 +49,7 @@ def text(
     for part in survival.unread:
         lines += [f"  # - finding: {json.dumps(part.id)}", "  #   reason:  # This part could not be read."]
     for finding in survival.findings:
-        if finding.category != "inherent" and not any(incident.behind for incident in finding.incidents):
+        if finding.category != "inherent" and not finding.is_hidden:
             lines += _acceptance(finding)
     return "\n".join(lines) + "\n"
 

@@ -43,11 +43,6 @@ def _loss(harm: Harm) -> float:
     return max(harm.silence, harm.share * harm.seconds)
 
 
-def visible(finding: Finding) -> list[Incident]:
-    """Returns the harms that the application has as it is, and not only with patches."""
-    return [incident for incident in finding.incidents if not incident.behind]
-
-
 class Comparison:
     def __init__(self, survival: Survival, baseline: Baseline) -> None:
         self._survival = survival
@@ -78,7 +73,7 @@ class Comparison:
 
     def grown(self, finding: Finding) -> list[Incident]:
         """Returns its harms that have grown by more than a mend costs."""
-        return [each for each in visible(finding) if self._has_grown(finding, each) and not self.cost(finding, each)]
+        return [each for each in finding.incidents if self._has_grown(finding, each) and not self.cost(finding, each)]
 
     def _has_grown(self, finding: Finding, incident: Incident) -> bool:
         if (before := self.before(incident)) is not None:
@@ -155,9 +150,9 @@ class Comparison:
     def has_harm_of(self, finding: Finding) -> bool:
         """Returns whether the baseline has the very same harm, for which another release may name another cause."""
         is_named_otherwise = finding.formerly is not None or finding.cause in NEWER
-        if visible(finding) and not is_named_otherwise and not self._baseline.safeguards:
+        if finding.incidents and not is_named_otherwise and not self._baseline.safeguards:
             return False  # nothing would show a flaw that was added to a cell with other harm
-        for incident in visible(finding):
+        for incident in finding.incidents:
             before = self.before(incident)
             if not before or is_worse(incident.harm, before) or _NEARLY * _loss(incident.harm) > _loss(before):
                 return False
@@ -165,7 +160,7 @@ class Comparison:
 
     def lost(self, finding: Finding) -> str:
         """Returns the safeguard against it that was removed, unless that has only ended a stall."""
-        has_ended_a_stall = bool(visible(finding)) and all(map(self._was_stalled, visible(finding)))
+        has_ended_a_stall = bool(finding.incidents) and all(map(self._was_stalled, finding.incidents))
         revision = self.revision(finding)
         # Several pods can take turns, so their rollout needs no outage to end.
         is_needless = REPLICAS in revision.now and finding.cause in SAFEGUARDS[ROLLING_UPDATE].prevents
@@ -181,10 +176,10 @@ class Comparison:
         if not finding.incidents:
             return False
         if REPLICAS in revision.before and REPLICAS not in revision.now:
-            return all(map(self._was_stalled, visible(finding)))
+            return all(map(self._was_stalled, finding.incidents))
         if revision.gained and revision.still_lacks(finding.cause):
             return True
-        compared = [each for each in visible(finding) if self.before(each) is not None]
+        compared = [each for each in finding.incidents if self.before(each) is not None]
         if not compared:
             return self._has_improved(finding)
         vacated = {cell for old in self._gone for cell in old.cells}

@@ -10,7 +10,7 @@ from cluster._survive.application.options import Options
 from cluster._survive.application.unread import beginnings
 from cluster._survive.causes.evidence import exceeds
 from cluster._survive.report.baseline import Baseline
-from cluster._survive.report.comparison import Comparison, visible
+from cluster._survive.report.comparison import Comparison
 from cluster._survive.report.result import Cost, Finding, Gate, Stale, Standing, Survival
 
 
@@ -25,15 +25,18 @@ def gate_for(survival: Survival, options: Options, baseline: Baseline | None) ->
 
 
 def _without_baseline(finding: Finding, options: Options) -> Standing:
-    if accepted := options.acceptance_of(finding.spellings):
-        if beyond := next((each for each in visible(finding) if exceeds(each.harm, accepted)), None):
+    accepted = options.acceptance_of(finding.spellings)
+    if finding.is_hidden:  # the gate judges the user's manifests, and these do not have its harm
+        return Standing("accepted" if accepted else "uncovered", accepted=accepted)
+    if accepted:
+        if beyond := next((each for each in finding.incidents if exceeds(each.harm, accepted)), None):
             return Standing("worse", fails=True, incident=beyond, accepted=accepted)
         return Standing("accepted", accepted=accepted)
     return Standing("new", _weighs(finding, options), next(iter(finding.incidents), None))
 
 
 def _weighs(finding: Finding, options: Options) -> bool:
-    harms = [incident.harm for incident in visible(finding)]
+    harms = [incident.harm for incident in finding.incidents]
     if options.strict or any(harm.outcome == "down" for harm in harms):
         return True
     is_flaw = finding.category in ("flaw", "risk") or finding.is_fatal or any(harm.blocks for harm in harms)
@@ -71,16 +74,18 @@ class _Judgement:
         pairs = list(zip(findings, map(self._by_cause, findings, gate.standings), strict=True))
         # A cell that a failing finding has made worse says nothing of the old findings that share it.
         failing = (finding for finding, standing in pairs if standing.fails)
-        explained = {(each.fault, each.service) for finding in failing for each in visible(finding)}
+        explained = {(each.fault, each.service) for finding in failing for each in finding.incidents}
         standings = tuple(self._by_mismatch(self._by_harm(*pair, explained)) for pair in pairs)
         better = () if mismatch.changes_harm else tuple(self._comparison.better_cells())
         mended = tuple(self._mended(standings))
         return replace(gate, standings=standings, mended=mended, better=better, costs=self._costs(explained))
 
     def _by_cause(self, finding: Finding, standing: Standing) -> Standing:
+        comparison = self._comparison
+        if standing.word == "uncovered" and comparison.has_id_of(finding):
+            return Standing("known")
         if standing.word != "new":
             return standing
-        comparison = self._comparison
         is_known = finding.category == "inherent" or comparison.has_id_of(finding)
         standing = replace(standing, incident=next(iter(comparison.grown(finding)), standing.incident))
         if lost := comparison.lost(finding):
@@ -92,7 +97,7 @@ class _Judgement:
         return Standing("uncovered") if comparison.is_uncovered(finding) else standing
 
     def _by_harm(self, finding: Finding, standing: Standing, explained: set[tuple[str, str]]) -> Standing:
-        if standing.word in ("new", "worse"):
+        if standing.word in ("new", "worse") or finding.is_hidden:
             return standing
         for threat in self._survival.threats:
             if threat.finding == finding.id and self._comparison.is_a_new_way(threat, finding):
@@ -114,7 +119,7 @@ class _Judgement:
     def _costs(self, explained: set[tuple[str, str]]) -> tuple[Cost, ...]:
         costs: dict[tuple[str, str], Cost] = {}
         for finding in self._survival.findings:
-            for incident in visible(finding):
+            for incident in () if finding.is_hidden else finding.incidents:
                 cell = incident.fault, incident.service
                 if cell not in explained and (cost := self._comparison.cost(finding, incident)):
                     costs.setdefault(cell, cost)

@@ -62,11 +62,10 @@ def ranked(findings: Iterable[Finding], roles: Mapping[str, Role]) -> tuple[Find
         harmed = {incident.service for incident in finding.incidents} & roles.keys()
         spares_entrances = bool(harmed) and harmed.isdisjoint(reach) and not _stalls(finding)
         is_minor = bool(harmed) and all(roles[name].is_minor for name in harmed) and not _blocks_drains(finding)
-        needs_patches = any(incident.behind for incident in finding.incidents)
         is_indirect = not any(roles[name].entrance for name in harmed)
         worst = severity(finding.incidents[0])[:3] if finding.incidents else ()
         loss = _loss_of(finding), worst, is_indirect
-        return concern_of(finding), is_minor, spares_entrances, needs_patches, loss, finding.full_id
+        return concern_of(finding), is_minor, spares_entrances, finding.is_hidden, loss, finding.full_id
 
     return tuple(sorted(findings, key=rank))
 

@@ -68,6 +68,11 @@ class Finding:
         return self.cause == SingleInstance.key
 
     @property
+    def is_hidden(self) -> bool:
+        """Whether it has shown only with the patches of other findings, and not in the manifests as they are."""
+        return any(incident.behind for incident in self.incidents)
+
+    @property
     def patch_helped(self) -> bool:
         return self.proof is not None and self.proof.helped is True
 
@@ -111,9 +116,9 @@ class Threat:
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """What a gate makes of one finding. It is "uncovered" if it shows in the place of one that was mended, and does no
-    more harm. `incident` is its worst harm, or the one that has grown beyond `before` or beyond what was `accepted`.
-    With a `threat`, it is worse because its harm now reaches an entrance."""
+    """What a gate makes of one finding. It is "uncovered" if it shows only with our patches, or shows in the place of
+    one that was mended and does no more harm. `incident` is its worst harm, or the one that has grown beyond `before`
+    or beyond what was `accepted`. With a `threat`, it is worse because its harm now reaches an entrance."""
 
     word: Literal["new", "worse", "known", "accepted", "uncovered"]
     fails: bool = False

@@ -183,6 +183,23 @@ def test_a_finding_is_not_mended_by_a_new_name_or_because_the_patch_that_showed_
     assert (gate.standings[0].word, gate.mended) == ("uncovered", ())
 
 
+@pytest.mark.parametrize("has_baseline", [False, True])
+@pytest.mark.parametrize(
+    "options",
+    [{"fail_on": "flaw"}, {"fail_on": "down", "strict": True}, {"accepted": (Accepted("one-zone", "a", "", 1.0),)}],
+)
+def test_a_harm_that_shows_only_with_our_patches_never_fails_the_job(options, has_baseline):
+    earlier = baseline.read(json_data.to_data(report_of(answer(held={"zoneSpread": 0}))), "old.json")
+    now = answer(("one-zone", "web", "zone", down(360)))
+
+    def fails(*behind):
+        finding = replace(now.findings[0], incidents=(replace(now.findings[0].incidents[0], behind=behind),))
+        survival = replace(now, findings=(finding,), threats=threats_to(now.roles, [finding], "sim"))
+        return gate_for(survival, Options(**options), earlier if has_baseline else None).standings[0].fails
+
+    assert (fails(), fails("web-one-replica.patch.yaml")) == (True, False)
+
+
 CALLER = deployment(container={"env": [{"name": "DB", "value": "db:5432"}]}), service()
 
 

@@ -84,8 +84,8 @@ def _level(survival: Survival, finding: Finding, standing: Standing | None) -> s
         return "error"
     if standing is not None:
         return "warning" if standing.word in ("new", "worse") else "note"
-    is_down = any(incident.harm.outcome == "down" and not incident.behind for incident in finding.incidents)
-    return "error" if is_down or survival.strict else "warning"
+    is_down = any(incident.harm.outcome == "down" for incident in finding.incidents)
+    return "error" if (is_down or survival.strict) and not finding.is_hidden else "warning"
 
 
 def _literal(text: str) -> str:

@@ -84,7 +84,7 @@ def standing_text(standing: Standing, gate: Gate) -> str:
     if standing.word == "worse" and standing.before is not None:
         return f'Worse: it was "{harm_text(standing.before)}".'
     if standing.word == "uncovered":
-        return "It shows only because something else was mended, so it does not fail the job."
+        return "It shows only once something else is mended, so it does not fail the job."
     return {"new": "New." if gate.baseline else "", "known": "Known."}.get(standing.word, "")
 
 
