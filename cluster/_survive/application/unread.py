@@ -11,6 +11,7 @@ from cluster._base.errors import UsageError
 from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.refusals import refuse_all
 
+FETCH_SCRIPT = "fetch.sh"
 UNREAD = "unread"
 """This word begins the ID of such a part, as a cause begins that of a finding."""
 
@@ -62,17 +63,18 @@ def refuse_unread(parts: Sequence[Unread]) -> None:
     """Raises a UsageError that names these as the reason why there is nothing to try. Without any, it returns."""
     heading = f"nothing can be tried, because {len(parts)} parts could not be read:"
     errors = [part.refusal() for part in parts]
-    if command := one_command(parts):
+    if commands := downloads(parts):
         names = ", ".join(part.name for part in parts if part.needs_download)
         errors = [part.refusal() for part in parts if not part.needs_download]
-        errors.insert(0, UsageError(f"what these need is not on the disk: {names}", remedy=f"fetch it: `{command}`"))
+        remedy = f"fetch it: `{'; '.join(commands)}`"
+        errors.insert(0, UsageError(f"what these need is not on the disk: {names}", remedy=remedy))
     refuse_all(errors, heading)
 
 
-def one_command(parts: Sequence[Unread]) -> str:
-    """Returns one line for the downloads of several parts, in which none stops the others, or "" for fewer."""
+def downloads(parts: Sequence[Unread]) -> list[str]:
+    """Returns the commands that fetch what the parts lack, if several parts lack something."""
     commands = [part.command for part in parts if part.needs_download]
-    return "; ".join(dict.fromkeys(commands)) if len(commands) > 1 else ""
+    return list(dict.fromkeys(commands)) if len(commands) > 1 else []
 
 
 @contextmanager

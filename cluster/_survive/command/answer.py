@@ -12,6 +12,7 @@ from urllib.parse import quote
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._experiments.report import templates
+from cluster._survive.application.unread import FETCH_SCRIPT, downloads
 from cluster._survive.report import result
 from cluster._survive.report.formats import json_data, junit, markdown, page, sarif
 from cluster._survive.report.harm_text import colour_of, marked_text
@@ -60,6 +61,8 @@ class Survival(result.Survival):
 def write(survival: result.Survival, folder: AnswerFolder) -> None:
     """Writes an answer that has passed the filter. The JSON comes last, since it marks the answer as finished."""
     report = report_of(survival)
+    if commands := downloads(survival.unread):
+        folder.write(FETCH_SCRIPT, "".join(f"{command}\n" for command in commands), _PUBLIC)
     texts = {
         JUNIT: junit.render(report),
         MARKDOWN: markdown.render(report),

@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -22,13 +23,13 @@ from cluster._survive.application.intake import take_in
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import Options
 from cluster._survive.application.staging import Stage
-from cluster._survive.application.unread import naming_unread, refuse_unread
+from cluster._survive.application.unread import naming_unread
 from cluster._survive.command import answer, arguments
 from cluster._survive.command.answer import Survival
 from cluster._survive.command.arguments import Arguments
 from cluster._survive.command.provenance import provenance_of
 from cluster._survive.command.settings import NAME
-from cluster._survive.command.settings_files import find_settings, read_baseline
+from cluster._survive.command.settings_files import find_settings, read_baseline, tried_by
 from cluster._survive.command.study import check, study
 from cluster._survive.command.world import choose_pod_network, choose_world, imitated_images
 from cluster._survive.patches.editor import Editor
@@ -138,6 +139,8 @@ def _answer(
         stated = find_settings(given.config or ("none" if given.init else ""), given.paths, output)
         earlier = read_baseline(given.baseline) if given.baseline else None
         sources, options = given.sources(stated, output), given.options(stated)
+        if earlier:
+            sources = replace(sources, tried_before=partial(tried_by, earlier, sources.scope))
         output.learn_options(options, sources.settings)
         found = _in_cluster(given, sources, options, home) if given.on else _in_files(sources, options, home, earlier)
         options = _for_its_world(found.options, sources.notes, given.dask)
@@ -154,9 +157,7 @@ def _answer(
             editor = None if given.on else Editor(sources, found.application)
             survival = study(found.application, options, executor, found.stage, earlier, editor, provenance)
         notes = _all_notes([*sources.notes, *survival.notes], stated.place, executor.spoiled)
-        survival = replace(
-            survival, other_productions=tuple(sources.other_productions), undeclared=tuple(sources.undeclared)
-        )
+        survival = replace(survival, other_productions=tuple(sources.not_chosen), undeclared=tuple(sources.undeclared))
         survival = output.masked(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
         survival = replace(survival, files_with_secrets=tuple(sorted(output.files_with_secrets)))
         answer.write(survival, folder)
@@ -216,7 +217,6 @@ def _in_files(sources: Sources, options: Options, home: Path, earlier: Baseline 
     of_objects = [scope.located(part) for part in application.unread if not scope.excludes_part(part)]
     present = [application.title_of(ref) for ref, _ in application.templates()]
     application.unread = [judged(part, options, lacked, present) for part in (*sources.unread, *of_objects)]
-    refuse_unread([part for part in application.unread if part.path in sources.main_parts and part.standing == "new"])
     stand_ins.refuse_deleted_hooks(application, sources.deleted_hooks)
     world, costs = choose_world(application, options.world, home)
     pod_network, remarks = choose_pod_network(options.pod_network, world)

@@ -10,12 +10,16 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._survive.application.unread import Unread
 from cluster._survive.command import settings
 from cluster._survive.command.settings import Settings
 from cluster._survive.report import baseline
 from cluster._survive.report.baseline import Baseline
+from cluster._survive.sources.alternatives import Alternative
+from cluster._survive.sources.installations import is_for_tests
 from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.sources.own_files import ANSWER
+from cluster._survive.sources.scope import Scope
 
 NONE = "none"
 _OF_ANOTHER_KIND = re.compile(r"""^["']?(apiVersion|capstan|jobs|stages|tasks|steps)["']?\s*:""", re.MULTILINE)
@@ -59,3 +63,30 @@ def read_baseline(given: str) -> Baseline:
     except (ValueError, RecursionError):
         data = None
     return baseline.read(data, str(file))
+
+
+def tried_by(earlier: Baseline, scope: Scope, alternatives: Sequence[Alternative]) -> list[Alternative]:
+    """Returns the alternatives that an earlier answer may be about."""
+    apps = set(earlier.provenance.options.get("apps", "").split(","))
+    if named := [each for each in alternatives if apps.issuperset(each.apps) and each.apps]:
+        return named
+    fitting = [each for each in alternatives if _may_have_read(earlier, scope, each)]
+    if not fitting:
+        unread = earlier.lacked.ids or ()
+        fitting = [each for each in alternatives if any(part.id in unread for part in _parts(each, scope))]
+    # An answer does not list its declarations and files of values. The releases that chose took none for tests.
+    return [each for each in fitting if not is_for_tests(each.title)] or fitting
+
+
+def _may_have_read(earlier: Baseline, scope: Scope, alternative: Alternative) -> bool:
+    reasons = [reason for part in _parts(alternative, scope) for reason in earlier.lacked.reasons_for(part)]
+    if not alternative.apps:
+        return "" in reasons or not alternative.files
+    if reasons and all(reasons):
+        return False
+    return not alternative.services or any(name in earlier.names for name in alternative.services)
+
+
+def _parts(alternative: Alternative, scope: Scope) -> list[Unread]:
+    """Returns its files under the names that they have in every checkout."""
+    return [scope.located(Unread(str(file), "")) for file in alternative.files]

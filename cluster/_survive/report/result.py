@@ -188,9 +188,9 @@ class Survival:
     `roles` says what each Service is to the application, and `threats` what takes its entrances down. With a `gate`,
     that decides the `status`. `limits` has the seconds for each Service that has another `within`.
 
-    `unread` has the parts of the application that could not be read, and `other_productions` the paths and
-    declarations that are for production like the one that was tried. The `undeclared` paths have workloads that Flux
-    or Argo CD does not deploy.
+    `unread` has the parts of the application that could not be read, and `other_productions` the clusters,
+    environments and installations that the baseline or an option has ruled out. The `undeclared` paths have
+    workloads that Flux or Argo CD does not deploy.
 
     Secret values are masked in all its texts. The `files_with_secrets` in its folder need one, and hold it."""
 

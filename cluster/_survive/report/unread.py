@@ -31,14 +31,14 @@ class Lacked:
             return set(self.workloads) <= set(present)
         if self.ids is not None and part.id in self.ids:
             return True
-        reasons = self._reasons_for(part)
+        reasons = self.reasons_for(part)
         if part.object:
             return self.ids is None and bool(reasons) and not self._had_workload(part.object)
         if reasons:
             return all(reasons)
         return self.ids is None and is_template(Path(part.path))  # old answers did not list such files
 
-    def _reasons_for(self, part: Unread) -> list[str]:
+    def reasons_for(self, part: Unread) -> list[str]:
         """Returns what the answer says of the same path. It may have been made in a copy that lay anywhere."""
         ending = Path(part.in_input).parts
         alike = [path for path in map(Path, self.files) if path.parts[-len(ending) :] == ending]

@@ -2,5 +2,6 @@
 
 `gitops` follows what Flux and Argo CD deploy.
 
-In a folder, `installations` finds the `charts`, `kustomizations` and `manifest_files`, and `choice` takes some.
+In a folder, `installations` finds the `charts`, `kustomizations` and `manifest_files`, and `choice` reads them.
+What does not fit together becomes `alternatives` for the user.
 """

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass, field, replace
-from enum import IntEnum
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass, field
+from enum import Enum, IntEnum
 from functools import cached_property
 from pathlib import Path
 
@@ -18,8 +18,8 @@ from cluster._survive.sources.left_out import Account, Reason, Unusable
 from cluster._survive.sources.manifest_files import text_of_found
 
 
-class Form(IntEnum):
-    """How an installation is written. Among equals the first is taken."""
+class Form(Enum):
+    """How an installation is written."""
 
     KUSTOMIZE = 0
     CHART = 1
@@ -27,7 +27,7 @@ class Form(IntEnum):
 
 
 class Rank(IntEnum):
-    """What the words in its path say about an installation. The first is preferred."""
+    """What the words in its path say about an installation."""
 
     PRODUCTION = 0
     UNMARKED = 1
@@ -58,29 +58,17 @@ class Installation:
     form: Form
     path: Path
     rank: Rank
-    environments: dict[Path, str]
-    """The environments that its path names, by the path up to there without that word. So `overlays/dev/web` and
-    `overlays/prod` have the same key."""
     texts: dict[Path, str | UsageError] = field(default_factory=dict)
     """The files of plain manifests, with the error of each that gives no text."""
     kustomization: Kustomization | None = None
     parts: list[Path] = field(default_factory=list)
     """The files and folders that are read with it."""
     included_by: list[Installation] = field(default_factory=list)
-    chart_name: str = ""
 
     @cached_property
     def bases(self) -> set[Path]:
         """The real paths of the kustomize folders that make it up."""
         return {self.path.resolve(), *self.kustomization.folders} if self.kustomization else set()
-
-    def is_overlay_beside(self, other: Installation) -> bool:
-        """Returns whether it stands to the other as `overlays/gke` to `overlays/prod`, with a base in common."""
-        ours, theirs = self.path.parts, other.path.parts
-        if len(ours) != len(theirs) or self.path in other.parts or not self.bases & other.bases:
-            return False
-        differing = [name for own, name in zip(ours, theirs, strict=True) if own != name]
-        return len(differing) == 1 and is_environment(differing[0])
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,10 +100,9 @@ def find(top: Path, account: Account) -> Found:
         (found.components if kustomization.is_component else found.installations).append(installation)
     for chart in contents.charts:
         installation = _new(Form.CHART, chart, top)
-        installation.chart_name = str(charts.description(chart).get("name") or chart.name)
         installation.parts = [by_real_path[path] for path in charts.subcharts_beside(chart) if path in by_real_path]
         (found.components if charts.is_library(chart) else found.installations).append(installation)
-    files = [file for file in _plain_files(contents, markers, found, account) if _is_wanted(file, account)]
+    files = [file for file in _plain_files(contents, markers, found, account) if not account.leave_out_excluded(file)]
     _link(found.installations)
     _add_plain(files, top, found, account)
     return found
@@ -129,15 +116,14 @@ def is_environment(name: str) -> bool:
     return "-".join(words_in(name)) in ENVIRONMENTS
 
 
-def _is_wanted(path: Path, account: Account) -> bool:
-    is_excluded = account.scope.excludes(path)
-    if is_excluded:
-        account.leave_out(path, Reason.EXCLUDED)
-    return not is_excluded
-
-
 def is_for_production(file: Path) -> bool:
     return any(ENVIRONMENTS.get(word) is Rank.PRODUCTION for word in words_in(file.name))
+
+
+def is_for_tests(name: str) -> bool:
+    """Returns whether a word of the name is that of an environment, and none is that of production."""
+    ranks = {ENVIRONMENTS[word] for word in words_in(name) if word in ENVIRONMENTS}
+    return bool(ranks) and Rank.PRODUCTION not in ranks
 
 
 def _is_kustomization(file: Path) -> bool:
@@ -154,8 +140,8 @@ def _link(installations: list[Installation]) -> None:
         for inner in filter(None, map(by_path.get, outer.parts)):
             if outer.rank is Rank.EXAMPLE and inner.rank is not Rank.EXAMPLE:
                 continue  # a test that includes the application does not replace it
-            if outer.rank > Rank.UNMARKED and inner.rank is Rank.PRODUCTION:
-                continue  # and neither does an overlay that is derived from production
+            if inner.rank not in (Rank.UNMARKED, Rank.EXAMPLE, outer.rank) and outer.rank is not Rank.UNMARKED:
+                continue  # and neither does an environment that is derived from another
             inner.included_by.append(outer)
 
 
@@ -178,7 +164,7 @@ def _plain_files(contents: Contents, markers: list[Path], found: Found, account:
 
 
 def _add_plain(files: list[Path], top: Path, found: Found, account: Account) -> None:
-    groups: dict[tuple[Path, tuple[str, ...]], Installation] = {}
+    groups: dict[tuple[Path, Rank], Installation] = {}
     for file in files:
         text: str | UsageError
         try:
@@ -188,18 +174,17 @@ def _add_plain(files: list[Path], top: Path, found: Found, account: Account) -> 
         if isinstance(text, Unusable) and text.reason is not Reason.UNREADABLE:
             account.leave_out(file, text.reason)
             continue
-        environments = _environments(file, top)
-        key = file.parent, tuple(environments.values())
-        if key not in groups:
-            groups[key] = replace(_new(Form.PLAIN, file, top), path=file.parent)
-        groups[key].environments |= environments
-        groups[key].texts[file] = text
+        rank = rank_of(file, top)
+        groups.setdefault((file.parent, rank), Installation(Form.PLAIN, file.parent, rank)).texts[file] = text
     found.installations.extend(groups.values())
 
 
-def _environments(path: Path, top: Path) -> dict[Path, str]:
+def environments_of(path: Path, top: Path) -> dict[Hashable, str]:
+    """Returns the environments that a path names, by the path up to there without that word.
+
+    So `overlays/dev/web` and `overlays/prod` have the same key."""
     names = path.relative_to(top).parts
-    environments = {}
+    environments: dict[Hashable, str] = {}
     for depth, name in enumerate(names):
         words = words_in(name)
         for word in filter(ENVIRONMENTS.__contains__, words):
@@ -209,12 +194,12 @@ def _environments(path: Path, top: Path) -> dict[Path, str]:
 
 
 def _new(form: Form, path: Path, top: Path) -> Installation:
-    environments = _environments(path, top)
+    environments = environments_of(path, top)
     rank = ENVIRONMENTS[list(environments.values())[-1]] if environments else Rank.UNMARKED
     folder = path.parent if form is Form.PLAIN else path
     if _is_example(folder, top):
         rank = Rank.EXAMPLE
-    return Installation(form, path, rank, environments)
+    return Installation(form, path, rank)
 
 
 def _is_example(folder: Path, top: Path) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Collection
 from enum import Enum
 from pathlib import Path
 
@@ -16,7 +17,6 @@ from cluster._survive.phrases import listed
 from cluster._survive.sources.scope import Scope
 
 _NO_MANIFESTS = "Left out, because they are no manifests: {}."
-_NOT_CHOSEN = "Left out as other variants of what was taken: {}. Name one to try it."
 _NOT_INCLUDED = "Left out, because nothing that was taken includes them: {}."
 
 
@@ -42,18 +42,10 @@ class Reason(Enum):
     NO_DEPENDENCIES = "the charts that it depends on are missing", ""
     REMOTE = "it includes a remote resource", ""
     INFLATES_CHART = "it includes a Helm chart that is not on the disk", ""
-    VARIANT = "it is a variant of {}, which was taken", _NOT_CHOSEN
-    OTHER_ENVIRONMENT = (
-        "it is for another environment than {}",
-        "Left out, because they are for other environments: {}. Name one to try it.",
-    )
+    NOT_CHOSEN = "another cluster, environment or installation was chosen", ""
+    FILLED_IN = "it is the template of {}", ""
     ONLY_SECRETS = "it only generates Secrets, and does not render", ""
-    COLLIDES = "its objects have the same names as those of {}", ""
     EXAMPLE = "it is an example, a test or an extra", "Left out as examples, tests or extras: {}. Name one to try it."
-    OTHER_CLUSTER = (
-        "it declares another cluster or environment than {}",
-        "Left out as other clusters or environments: {}. Name one to try it.",
-    )
     UNDECLARED = (
         "no declaration that was followed deploys it",
         "Left out, because no declaration that was followed deploys them: {}. Name one to try it.",
@@ -89,7 +81,6 @@ _REMEDIES = {
     Reason.NO_PROGRAM: "put helm and kubectl on the PATH",
     Reason.NO_DEPENDENCIES: "fetch them",
     Reason.REMOTE: "render it yourself, and name the result",
-    Reason.COLLIDES: "try it by itself",
     Reason.INFLATES_CHART: "fetch the chart",
     Reason.UNREADABLE: "make it readable",
     Reason.NOT_ENTERED: "name it too",
@@ -115,18 +106,14 @@ class Unusable(UsageError):
 class Account:
     """Collects what happened to each path, and the errors that refuse the input."""
 
-    def __init__(self, scope: Scope | None = None) -> None:
+    def __init__(self, scope: Scope | None = None, not_chosen: Collection[str] = ()) -> None:
         self.scope = scope or Scope()
+        self.not_chosen = not_chosen
+        """The paths and declarations of the alternatives that an option or the baseline has ruled out."""
         self.refusals: list[UsageError] = []
         self.remarks: list[str] = []
         """Notes that are not about a path that was left out."""
-        self.main_parts: set[str] = set()
-        """The unread paths that have more workloads than all that was taken beside them."""
-        self.other_productions: list[str] = []
         self.undeclared: list[str] = []
-        self.origins: list[str] = []
-        """What the workloads were taken from, apart from declarations. That is worth a note if one `has_chosen`."""
-        self.has_chosen = False
         self._files: dict[Path, str] = {}
         self._notes: dict[Path, str] = {}
         self._unread: dict[Path | str, Unread] = {}
@@ -151,6 +138,20 @@ class Account:
             command = error.command if isinstance(error, Unusable) else ""
             remedy = remedy if command else error.remedy or remedy
         self.could_not_read(Unread(str(path), why, remedy, command))
+
+    def leave_out_excluded(self, path: Path) -> bool:
+        """Returns whether the user has excluded the path, and then records that."""
+        is_excluded = self.scope.excludes(path)
+        if is_excluded:
+            self.leave_out(path, Reason.EXCLUDED)
+        return is_excluded
+
+    def leave_out_unwanted(self, path: Path) -> bool:
+        """Returns whether the path is excluded or belongs to an alternative that was not chosen, and records that."""
+        if str(path) in self.not_chosen:
+            self.leave_out(path, Reason.NOT_CHOSEN)
+            return True
+        return self.leave_out_excluded(path)
 
     def _is_missed(self, path: Path, reason: Reason) -> bool:
         if reason is Reason.NOT_ENTERED:

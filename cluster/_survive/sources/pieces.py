@@ -1,18 +1,21 @@
-"""The pieces that were taken from a folder, and whether a further one is only a variant of them."""
+"""The pieces that were read in a folder, and which of them cannot be installed together."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import combinations
 from pathlib import Path
 
-from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.api.meta import Object, name_of, namespace_of
+from cluster._survive.application.model import DECISIVE_KINDS, field_at
+from cluster._survive.phrases import grouped
 from cluster._survive.sources import variants
 from cluster._survive.sources.charts import Helm
-from cluster._survive.sources.installations import Form, Installation
+from cluster._survive.sources.installations import Form, Installation, environments_of
 from cluster._survive.sources.manifest_files import Reading
-from cluster._survive.sources.variants import Identity, Program, identity_of, is_workload
+from cluster._survive.sources.variants import Program, identity_of, is_workload
 
 
 @dataclass(eq=False)
@@ -35,79 +38,57 @@ class Piece:
         return [variants.program_of(obj, release) for obj in self.objects if is_workload(obj)]
 
 
-class Taken:
-    """Holds pieces that fit together. `overridden` names the objects that they have lost to earlier pieces."""
-
-    def __init__(self) -> None:
-        self.pieces: list[Piece] = []
-        self.rendered: list[Piece] = []
-        self.overridden: list[str] = []
-        self.workloads = 0
-        self.first_with_workloads: Piece | None = None
-        self._objects: dict[Identity, tuple[Piece, Object]] = {}
-
-    def add(self, piece: Piece) -> None:
-        """Takes a piece, without the lesser objects, such as a Namespace, that an earlier piece has defined."""
-        if piece.programs and not self.workloads:
-            self.first_with_workloads = piece
-        self.workloads += len(piece.programs)
-        kept = []
-        for manifest in piece.reading.manifests:
-            identity = identity_of(manifest.object)
-            owner, first = self._objects.setdefault(identity, (piece, manifest.object))
-            if owner is piece:
-                kept.append(manifest)
-            elif first != manifest.object:
-                self.overridden.append(f"{identity.kind} {identity.name} in {piece.path}")
-        piece.reading.manifests[:] = kept
-        self.pieces.append(piece)
-        if piece.installation.form is not Form.PLAIN:
-            self.rendered.append(piece)
-
-    def rival_of(self, piece: Piece) -> Piece | None:
-        """Returns a piece that defines the same workloads or Services in another way."""
-        is_copy = True
-        for obj in filter(is_defining, piece.objects):
-            earlier = self._objects.get(identity_of(obj))
-            if earlier is None:
-                is_copy = False
-            elif earlier[1] != obj:
-                return earlier[0]
-        if piece.installation.form is not Form.PLAIN:
-            return _variant_among(self.pieces, piece)
-        if is_copy:
-            return None  # its objects count once, and it may bring others
-        return _variant_among(self.rendered, piece)
-
-
-def is_defining(obj: Object) -> bool:
-    """Returns whether the object ties its piece to one application, as workloads and Services do."""
-    return is_workload(obj) or obj["kind"] == "Service"
-
-
-def _variant_among(taken: Sequence[Piece], piece: Piece) -> Piece | None:
-    """Returns a piece that installs the same application, although under other names or in other namespaces."""
-    repeated: set[Program] = set()
-    first = None
-    for other in taken:
-        is_same = _comparison(piece.installation, other.installation)
-        if is_same is None:
+def claims_of(pieces: Sequence[Piece], top: Path) -> dict[Path, dict[Hashable, object]]:
+    """Returns what each piece defines, in the form that `alternatives` compares."""
+    claims = {piece.path: dict(_own_claims(piece, top)) for piece in pieces}
+    installations = list(grouped(pieces, lambda piece: piece.installation).values())
+    for one in installations:
+        if one[0].installation.form is Form.PLAIN:
+            for piece in _whole_files(one):
+                claims[piece.path]["folder", piece.path.parent] = piece.path
             continue
-        if alike := variants.alike(piece.programs, other.programs, is_same):
-            repeated.update(alike)
-            first = first or other
-        # One file says little about its folder: a chart with its own Redis is no variant of a `redis.yaml`.
-        is_whole = len(other.installation.texts) <= 1
-        if is_whole and variants.is_most(variants.alike(other.programs, piece.programs, is_same), other.programs):
-            return other
-    # Its workloads may have been taken one by one, as where each service has its own overlay.
-    return first if variants.is_most(repeated, set(piece.programs)) else None
+        for other in installations:
+            if other is not one and _install_the_same(one, other):
+                for piece in (*one, *other):
+                    claims[piece.path][one[0], other[0]] = piece.installation
+    return claims
 
 
-def _comparison(one: Installation, other: Installation) -> Callable[[Program, Program], bool] | None:
-    """Returns how to recognise a workload of one in the other, or None if only the same name and namespace count."""
-    if one.form is not other.form:
-        return variants.is_named_alike
-    if one.bases & other.bases:
-        return variants.runs_the_same
-    return None
+def _own_claims(piece: Piece, top: Path) -> Iterator[tuple[Hashable, object]]:
+    environments = environments_of(piece.path, top)
+    for obj in piece.objects:
+        if is_workload(obj) or obj["kind"] in DECISIVE_KINDS:
+            yield identity_of(obj), obj
+            yield from environments.items()
+        else:  # `issuer-prod.yaml` and `issuer-staging.yaml` are rivals only if they define one object
+            yield from (((place, identity_of(obj)), obj) for place in environments)
+        # All charts get one release, which would mix up the settings or the pods of two that rely on its name.
+        if piece.helm and piece.helm.release in name_of(obj):
+            yield identity_of(obj), obj
+        if piece.helm and obj["kind"] == "Service" and (selector := field_at(obj, "spec", "selector")):
+            yield (namespace_of(obj), str(sorted(selector.items()))), piece.programs
+
+
+def _whole_files(files: Sequence[Piece]) -> list[Piece]:
+    """Returns the files with workloads of a folder in which a file is an installation, and not a part of one.
+
+    That shows where two files have several workloads in common."""
+    names = [frozenset(identity_of(obj) for obj in file.objects if is_workload(obj)) for file in files]
+    large = [own for own in names if len(own) > 1]
+    if any(len(one & other) > 1 for one, other in combinations(large, 2)):
+        return [file for file in files if file.programs]
+    return []
+
+
+def _install_the_same(rendered: Sequence[Piece], other: Sequence[Piece]) -> bool:
+    """Returns whether two installations have one application, under other names or in other namespaces."""
+    if rendered[0].installation.form is not other[0].installation.form:
+        is_same = variants.is_named_alike
+    elif rendered[0].installation.bases & other[0].installation.bases:
+        is_same = variants.runs_the_same
+    else:
+        return False
+    if all(obj in rendered[0].objects for piece in other for obj in piece.objects if is_workload(obj)):
+        return False  # a copy counts once
+    ours, theirs = ([program for piece in side for program in piece.programs] for side in (rendered, other))
+    return variants.are_most_alike(ours, theirs, is_same) or variants.are_most_alike(theirs, ours, is_same)

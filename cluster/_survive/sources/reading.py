@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -21,6 +22,7 @@ from cluster._survive.application.unread import Unread, refuse_unread
 from cluster._survive.phrases import distinct, listed
 from cluster._survive.refusals import refuse_all
 from cluster._survive.sources import chart_remedies, charts, empty_charts, exported, kustomizations
+from cluster._survive.sources.alternatives import Alternative, Undecided
 from cluster._survive.sources.charts import Helm
 from cluster._survive.sources.choice import Choice
 from cluster._survive.sources.gitops.checkout import real
@@ -71,8 +73,6 @@ class Sources:
     """What --exclude names."""
     unread: list[Unread] = field(default_factory=list)
     """The parts of the application that could not be read."""
-    main_parts: set[str] = field(default_factory=set)
-    """The paths of those without which an answer would be about something else."""
     apps: Sequence[str] = ()
     """What --app names."""
     declared: dict[str, Declared] = field(default_factory=dict)
@@ -80,8 +80,12 @@ class Sources:
     all_declared: list[Declared] = field(default_factory=list)
     """All installations, including those that failed or that --app does not name."""
     used_exclusions: set[str] = field(default_factory=set)
-    other_productions: list[str] = field(default_factory=list)
-    """The paths and declarations that were left out, although they are for production too."""
+    tried_before: Callable[[Sequence[Alternative]], Sequence[Alternative]] = tuple
+    """Returns those of several alternatives that the baseline may have tried."""
+    piped: list[str] = field(default_factory=list)
+    """The text of standard input, which can be read only once."""
+    not_chosen: list[str] = field(default_factory=list)
+    """The titles of the alternatives that an option or the baseline has ruled out."""
     undeclared: list[str] = field(default_factory=list)
     """The paths with workloads that no declaration deploys. A pipeline may deploy them all the same."""
 
@@ -92,10 +96,9 @@ class Sources:
     def read(self) -> list[Manifest]:
         """Returns the application's objects, of any kind. Raises one UsageError that lists all that is refused."""
         self._check_options()
-        reader = _Reader(self)
-        for path in self.paths:
-            reader.add(path)
-        reader.follow_declarations()
+        if "-" in self.paths:
+            self.piped[:] = [manifests.standard_input()]
+        reader = self._decided()
         reader.check_use_of_helm()
         account = reader.account
         self.manifests[:] = [manifest for reading in reader.readings for manifest in reading.manifests]
@@ -103,9 +106,7 @@ class Sources:
             Unrendered(self.manifests, account).account_for(files, folder)
         self.files.update(account.files())
         self.unread[:] = account.unread()
-        self.other_productions[:] = distinct(account.other_productions)
         self.undeclared[:] = sorted({path for path in account.undeclared if self.files[path]})
-        self.main_parts.update(account.main_parts)
         self._learn_secrets(is_refused=bool(account.refusals or self.unread))
         for file, warnings in reader.warnings.items():
             manifests.warn(list(map(self.output.error, warnings)), str(file))
@@ -122,6 +123,47 @@ class Sources:
         self.deleted_hooks[:] = [hook for hook in hooks if identity_of(hook.object) not in present]
         declarations = {identity_of(each.object) for each in self.manifests if is_declaration(each.object)}
         return [manifest for manifest in found if identity_of(manifest.object) not in declarations]
+
+    def _decided(self) -> _Reader:
+        """Reads the input, and does so again without the alternatives that the user has ruled out."""
+        ruled_out: set[str] = set()
+        while True:
+            reader = _Reader(self, ruled_out)
+            try:
+                reader.read()
+                return reader
+            except Undecided as undecided:
+                found, folder = undecided.alternatives, undecided.folder
+            fitting = [each for each in found if self._fits_options(each, ruled_out | _others(found, [each]))] or found
+            kept = self.tried_before(fitting) or fitting
+            if not _others(found, kept) - ruled_out:
+                raise self._list_of(fitting, folder)
+            ruled_out |= _others(found, kept)
+            self.not_chosen.extend(each.title for each in found if each not in kept)
+
+    def _fits_options(self, alternative: Alternative, ruled_out: set[str]) -> bool:
+        """Returns whether an alternative of a folder has what --app names, or else a chart for the values."""
+        if alternative.apps:
+            return True
+        if not self.apps:
+            return not (self.values or self.settings) or any(map(charts.is_chart, alternative.files))
+        reader = _Reader(self, ruled_out)
+        with suppress(Undecided):
+            reader.read()
+            return reader.has_apps()
+        return True
+
+    def _list_of(self, alternatives: Sequence[Alternative], folder: Path | None) -> UsageError:
+        lines = [
+            f"there are {len(alternatives)} clusters, environments or installations, and one can be tried at a time."
+            " Choose by its command, or state the same in survive.yaml:"
+        ]
+        for each in alternatives:
+            paths = [str(each.path) if each.path and Path(path) == folder else path for path in self.paths]
+            self.output.secrets.add_names(filter(os.path.exists, [*paths, *each.members]))
+            options = [*each.options, *(f"--app={app}" for app in each.apps or self.apps)]
+            lines.append(f"  {each.title}: `{_command_for(self, paths, options)}`")
+        return UsageError("\n".join(lines), place=str(folder or ", ".join(self.paths)))
 
     def _learn_secrets(self, *, is_refused: bool) -> None:
         values = charts.files_of_values(self.values)
@@ -145,6 +187,11 @@ class Sources:
                 raise UsageError(f"{file} is not fetched", place="--values", remedy="download it, and name the file")
 
 
+def _others(found: Iterable[Alternative], kept: Iterable[Alternative]) -> set[str]:
+    """Returns the members of all alternatives that none of those `kept` has."""
+    return {member for each in found for member in each.members}.difference(*(each.members for each in kept))
+
+
 def as_installed(manifests: list[Manifest]) -> tuple[list[Manifest], list[str]]:
     """Returns each object once, as its user would have written it, and sentences about those that were left out."""
     found, remarks = exported.as_written(_scoped(manifests))
@@ -154,8 +201,10 @@ def as_installed(manifests: list[Manifest]) -> tuple[list[Manifest], list[str]]:
 class _Reader:
     """Reads one path after the other, and collects what is refused."""
 
-    def __init__(self, sources: Sources) -> None:
-        self.account = Account(sources.scope)
+    def __init__(self, sources: Sources, not_chosen: set[str]) -> None:
+        sources.charts.clear()  # an earlier reader may have read other alternatives
+        sources.declared.clear()
+        self.account = Account(sources.scope, not_chosen)
         self.readings: list[Reading] = []
         self.warnings: dict[Path, list[UsageError]] = {}
         self.unrendered: list[tuple[Path, list[Path]]] = []
@@ -166,22 +215,29 @@ class _Reader:
         )
         self._named_charts = {real(path) for path in map(_meant_by, sources.paths) if charts.is_chart(path)}
         self._overrides = Overrides(sources.values, sources.settings, sources.release, set(self._named_charts))
-        self._direct_charts: list[tuple[Path, Helm]] = []
+        self._direct_charts: list[Path] = []
         self._empty_charts: list[Path] = []
         self._found_charts: list[Path] = []
         self._failures_of_charts: list[UsageError] = []
-        self._deployed = Deployed(self._helm, self.account, sources.apps, _command_for(sources), self._overrides)
+        command = _command_for(sources, sources.paths)
+        self._deployed = Deployed(self._helm, self.account, sources.apps, command, self._overrides)
         self._declaring: list[tuple[Path, Found, Roots]] = []
 
-    def add(self, given: str) -> None:
-        earlier = len(self.readings)
-        try:
-            self._add(given)
-        except UsageError as error:
-            self.account.refusals.append(error)
-        self._deployed.add(_meant_by(given), self.readings[earlier:])
+    def read(self) -> None:
+        """Raises Undecided if the paths have alternatives."""
+        for given in self._sources.paths:
+            earlier = len(self.readings)
+            try:
+                self._add(given)
+            except UsageError as error:
+                self.account.refusals.append(error)
+            self._deployed.add(_meant_by(given), self.readings[earlier:])
+        self._follow_declarations()
 
-    def follow_declarations(self) -> None:
+    def has_apps(self) -> bool:
+        return not self._deployed.following.missing_apps()
+
+    def _follow_declarations(self) -> None:
         """This comes after all paths, since one may have the values that a declaration in another refers to."""
         deployed, following = self._deployed, self._deployed.following
         try:
@@ -207,15 +263,15 @@ class _Reader:
 
     def _account_for_direct(self, declared: set[Path]) -> None:
         """Speaks of what was read without a declaration, unless one has replaced it."""
-        origins = distinct(name for name in self.account.origins if real(name) not in declared)
-        if origins and self.account.has_chosen:
-            self.account.remarks.insert(
-                0, f"{'Further' if declared else 'The'} workloads were taken from {listed(origins)}."
-            )
-        for chart, helm in self._direct_charts:
+        direct = [each for reading in self.readings for each in reading.manifests if not each.installation]
+        origins = distinct(manifest.source for manifest in direct if is_workload(manifest.object))
+        if self.unrendered and origins and (declared or any(map(os.path.isdir, origins))):  # a folder was searched
+            start = "Further" if declared else "The"
+            self.account.remarks.insert(0, f"{start} workloads were taken from {listed(origins)}.")
+        for chart in self._direct_charts:
             if real(chart) in declared:
                 continue
-            self._note_chart(chart, helm)
+            self._note_chart(chart)
             if chart in self._empty_charts:
                 self.account.could_not_read(empty_charts.as_unread(str(chart)))
 
@@ -244,22 +300,22 @@ class _Reader:
         namespace = self._sources.namespace
         path = _meant_by(given)
         if given == "-":
-            self._take_named(path, read_named(manifests.standard_input(), "standard input", namespace))
+            self._take(path, read_named(self._sources.piped[0], "standard input", namespace))
         elif not os.path.exists(given):
             raise _missing(given)
         elif self.account.scope.excludes(path):
             self.account.leave_out(path, Reason.EXCLUDED)
         elif charts.is_chart(path):
             reading = chart_remedies.read(self._helm, path)
-            self._take_named(path, reading)
+            self._take(path, reading)
             self._add_chart(path, self._helm, is_empty=empty_charts.is_empty(path, reading))
         elif kustomizations.file_in(path):
             kustomization = kustomizations.Kustomizations().at(path)
-            self._take_named(path, kustomization.read(namespace, is_named=True, capabilities=self._helm.capabilities))
+            self._take(path, kustomization.read(namespace, is_named=True, capabilities=self._helm.capabilities))
         elif path.is_dir():
             self._add_folder(path)
         else:
-            self._take_named(path, read_named(read_text(path), given, namespace))
+            self._take(path, read_named(read_text(path), given, namespace))
 
     def _add_folder(self, folder: Path) -> None:
         found = find(folder, self.account)
@@ -302,14 +358,9 @@ class _Reader:
 
     def _add_chart(self, chart: Path, helm: Helm, *, is_empty: bool) -> None:
         self._sources.charts[str(chart)] = helm
-        self._direct_charts.append((chart, helm))
+        self._direct_charts.append(chart)
         if is_empty:
             self._empty_charts.append(chart)
-
-    def _take_named(self, path: Path, reading: Reading) -> None:
-        self._take(path, reading)
-        if any(is_workload(manifest.object) for manifest in reading.manifests):
-            self.account.origins.append("standard input" if path == Path("-") else str(path))
 
     def _take(self, path: Path, reading: Reading) -> None:
         self.warnings[path] = reading.warnings
@@ -319,12 +370,8 @@ class _Reader:
         self.account.refusals += reading.errors
         self.readings.append(reading)
 
-    def _note_chart(self, chart: Path, helm: Helm) -> None:
-        if (
-            helm.release == charts.DEFAULT_RELEASE
-            and not self._sources.release
-            and _UNNAMED not in self.account.remarks
-        ):
+    def _note_chart(self, chart: Path) -> None:
+        if not self._sources.release and _UNNAMED not in self.account.remarks:
             self.account.remarks.append(_UNNAMED)
         files = sorted(filter(is_for_production, chart.glob("*values*.y*ml")))
         if files and not self._sources.values:
@@ -333,13 +380,15 @@ class _Reader:
             self.account.remarks.append(_DEFAULTS)
 
 
-def _command_for(sources: Sources) -> str:
-    """Returns a command that reads the same input."""
-    words = [path if path == "-" else charts.as_argument(path) for path in sources.paths]
+def _command_for(sources: Sources, paths: Sequence[str], options: Sequence[str] = ()) -> str:
+    """Returns a command that reads the paths as the user's own would, with further options."""
+    words = [path if path == "-" else charts.as_argument(path) for path in paths]
+    words += [f"--namespace={sources.namespace}"] if sources.namespace != "default" else []
+    words += [f"--exclude={entry}" for entry in sources.excluded]
     words += [f"--values={file}" for file in sources.values]
     words += [f"--set={sources.output.assignment(each)}" for each in assignments_in(sources.settings)]
     words += [f"--release={sources.release}"] if sources.release else []
-    return f"{program()} survive {shlex.join(words)}"
+    return f"{program()} survive {shlex.join([*words, *options])}"
 
 
 def _meant_by(given: str) -> Path:

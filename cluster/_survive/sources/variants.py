@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from cluster._kubernetes.api.kinds import may_be_custom
@@ -65,13 +65,9 @@ def is_named_alike(one: Program, other: Program) -> bool:
     return f"-{longer}".endswith(f"-{shorter}") and not one.images.isdisjoint(other.images)
 
 
-def alike(
+def are_most_alike(
     programs: Sequence[Program], others: Sequence[Program], is_same: Callable[[Program, Program], bool]
-) -> list[Program]:
-    """Returns the programs that have a like among the others."""
-    return [program for program in programs if any(is_same(program, other) for other in others)]
-
-
-def is_most(some: Collection[Program], programs: Collection[Program]) -> bool:
+) -> bool:
     """Half is not enough: two applications of one workload are no variants because each brings its own Redis."""
-    return 2 * len(some) > len(programs)
+    alike = [program for program in programs if any(is_same(program, other) for other in others)]
+    return 2 * len(alike) > len(programs)

@@ -1,16 +1,13 @@
 """What `survive` takes from a folder that declares nothing, and which failures count as unread parts."""
 
-import shlex
-
 import pytest
 import yaml
 
 import capstan
-from cluster._base.errors import UsageError
 from cluster._survive.sources import choice, pieces
 from cluster._survive.sources.reading import Sources
 from tests.cluster.survive.applications import deployment, service
-from tests.cluster.survive.test_sources import chart, kustomization, refusal, released, write
+from tests.cluster.survive.test_sources import chart, kustomization, offered, released, thing, write
 
 pytestmark = pytest.mark.slow
 SHOP = yaml.safe_dump(deployment("shop", container={"image": "IMAGE"}))
@@ -29,53 +26,62 @@ def chosen(path=".", **options):
     return sorted(f"{each['namespace']}/{each['name']}" for each in found), [part.path for part in sources.unread]
 
 
-def test_charts_that_collide_get_their_own_releases_and_a_copy_is_a_variant():
+def test_charts_that_collide_are_listed_each_with_the_others():
     for path, image in {"blog": "blog", "wiki": "wiki", "old/wiki": "wiki"}.items():
         chart(path, released().replace("nginx", image))
     chart("mail", released("mail"))
-    assert chosen() == (["default/blog-web", "default/release-mail", "default/wiki-web"], [])
-
-
-def test_charts_with_the_name_of_one_scaffold_differ_by_their_images():
-    for name in ("blog", "wiki"):
-        chart(f"{name}/app", released().replace("nginx", name))
-    assert chosen() == (["default/app-2-web", "default/app-web"], [])
+    expected = {"default/release-mail": 2, "default/release-web": 2}
+    assert offered(".") == dict.fromkeys(("blog", "old", "wiki"), expected)
 
 
 @pytest.mark.parametrize(
-    ("fixed", "expected"), [({}, (["blog/web", "wiki/web"], [])), ({"namespace": "a"}, (["a/web"], ["wiki"]))]
+    "shared",
+    [
+        lambda name: released().replace("nginx", name),
+        lambda name: deployment(container={"image": name}),
+        lambda name: deployment(container={"image": name}) | {"metadata": {"name": "web", "namespace": "a"}},
+        lambda name: service() | {"metadata": {"name": name}},
+        lambda name: thing("v1", "ConfigMap", "{{ .Release.Name }}-settings", data={"of": name}),
+    ],
+    ids=["release", "name", "namespace", "selector", "settings"],
 )
-def test_charts_with_fixed_names_get_namespaces_or_else_one_is_unread(fixed, expected):
+def test_charts_that_one_release_would_mix_up_are_listed(shared):
     for name in ("blog", "wiki"):
-        chart(name, deployment(container={"image": name}) | {"metadata": {"name": "web", **fixed}})
-    assert chosen() == expected
+        chart(f"{name}/app", deployment(name), shared(name), name="app")
+    found = offered(".")
+    assert [sorted({"default/blog", "default/wiki"} & set(own)) for own in found.values()] == [
+        ["default/blog"],
+        ["default/wiki"],
+    ]
 
 
-def test_a_side_chart_gets_no_answer_in_the_place_of_the_main_one():
+def test_a_side_chart_gets_no_verdict_in_the_place_of_the_main_one():
     chart("shop", released(), released("cart"), '{{ fail "no store" }}')
     chart("banner", deployment(), service())
-    with pytest.raises(UsageError, match="no store"):
-        capstan.survive(".", world="sim", jobs=1, faults=["drain"])
+    answer = capstan.survive(".", world="sim", jobs=1, faults=["delete"])
+    assert answer.status == 2
+    assert "no store" in answer.unread[0].reason
     assert chosen(excluded=["shop"]) == (["default/web"], [])
 
 
-@pytest.mark.parametrize(
-    ("failing", "expected"),
-    [(["prod"], (["default/web"], ["overlays/prod"])), (["gke", "dev"], (["prod/web"], []))],
-)
-def test_only_the_failure_of_production_is_unread_and_no_other_overlay_replaces_it(failing, expected):
+@pytest.mark.parametrize("failing", [["prod"], ["gke", "dev"]])
+def test_no_overlay_replaces_one_that_fails(failing):
     write("base/web.yaml", deployment())
     kustomization("base", "web.yaml")
     for name in ("prod", "gke", "dev"):
         absent = ["absent.yaml"] if name in failing else []
         kustomization(f"overlays/{name}", "../../base", *absent, namespace=name)
-    assert chosen() == expected
+    assert {"overlays/dev", "overlays/prod"} <= offered(".").keys()
+    expected = (["default/web"], ["overlays/prod"]) if "prod" in failing else (["prod/web"], [])
+    assert chosen(excluded=["overlays/dev", "overlays/gke"]) == expected
 
 
 def test_staging_does_not_replace_a_template_for_production():
     write("k8s/production/app.yaml.j2", UNFILLABLE)
     write("k8s/staging/app.yaml", deployment("shop"))
-    assert "k8s/production/app.yaml.j2" in refusal(".")
+    production, staging = offered(".").values()
+    assert "k8s/production/app.yaml.j2" in production
+    assert staging == {"default/shop": 2}
 
 
 @pytest.mark.parametrize(
@@ -117,23 +123,26 @@ def test_a_template_whose_placeholders_decide_the_answer_is_unread(text):
 
 def test_what_fails_outside_of_the_application_is_not_unread():
     write("k8s/web.yaml", deployment())
-    for file in ("k8s/web.yaml.j2", "examples/a.j2", "tests/.k8s/a.yaml", "tools/dev/a.tpl", "README.md.tpl"):
+    for file in ("k8s/web.yaml.j2", "examples/a.j2", "tests/.k8s/a.yaml", "README.md.tpl"):
         write(file, UNFILLABLE)
     write("keys/kustomization.yaml", {"secretGenerator": [{"name": "keys", "envs": [".env"]}]})
     assert chosen() == (["default/web"], [])
+    write("tools/dev/a.tpl", UNFILLABLE)
+    assert chosen() == (["default/web"], ["tools/dev/a.tpl"])
 
 
-def test_the_command_for_a_collection_names_a_chart_that_renders(monkeypatch):
+def test_a_collection_is_listed_with_a_command_for_each_chart(monkeypatch):
     monkeypatch.setattr(choice, "MOST_RENDERED", 1)
     chart("a", '{{ fail "no" }}')
     chart("my shop", deployment(), service(), name="shop")
-    *_, path = shlex.split(refusal(".").split("`")[1])
-    assert chosen(path) == (["default/web"], [])
+    failing, shop = offered(".").values()
+    assert "it does not render" in failing
+    assert shop == {"default/web": 2}
 
 
 def test_plain_files_are_not_compared_in_pairs(monkeypatch):
     compared = []
-    monkeypatch.setattr(pieces, "_comparison", lambda *pair: compared.append(pair))
+    monkeypatch.setattr(pieces, "_install_the_same", lambda *pair: compared.append(pair))
     for number in range(5):
         write(f"{number}/app.yaml", deployment(f"web-{number}"))
     assert (len(chosen()[0]), compared) == (5, [])

@@ -11,11 +11,14 @@ from pathlib import Path
 import pytest
 import yaml
 
+import capstan
+from cluster._entrances.cli.survive import describe
 from cluster._survive.report.unread import Lacked
 from cluster._survive.sources.gitops import flux, following
 from cluster._survive.sources.gitops.substitution import Substitution
 from cluster._survive.sources.reading import Sources
-from tests.cluster.survive.test_sources import chart, kustomization, refusal, thing, write
+from tests.cluster.survive.applications import deployment, service
+from tests.cluster.survive.test_sources import chart, kustomization, offered, refusal, thing, write
 from tests.kubernetes_binaries import require_kubernetes
 
 pytestmark = pytest.mark.slow
@@ -85,7 +88,7 @@ def deployed(*paths, unread=(), **options):
     return {"{namespace}/{name}".format(**obj["metadata"]): obj["spec"]["replicas"] for obj in found}, sources
 
 
-def test_flux_is_followed_from_the_cluster_of_production_and_through_its_cycle():
+def test_flux_is_followed_from_the_chosen_cluster_and_through_its_cycle():
     for cluster, replicas in (("edge", 1), ("production", 3), ("staging", 2)):
         write(f"clusters/{cluster}/flux-system/sync.yaml", sync("flux-system", f"./clusters/{cluster}"))
         write(
@@ -96,9 +99,10 @@ def test_flux_is_followed_from_the_cluster_of_production_and_through_its_cycle()
     write(".sourceignore", "# comment\n\nold/\n")
     write("unused/web.yaml", workload("unused"))
     write("unused/release.yaml", release())
-    found, sources = deployed()
+    assert [own["default/web"] for own in offered(".").values()] == [1, 3, 2]
+    found, sources = deployed(excluded=["clusters/edge", "clusters/staging"])
     assert found == {"default/web": 3}
-    assert "another cluster" in sources.files["clusters/staging/flux-system/sync.yaml"]
+    assert "excluded" in sources.files["clusters/staging/flux-system/sync.yaml"]
     assert "no declaration" in sources.files["unused/web.yaml"]
     assert not sources.files["apps/deep/web.yaml"]
     assert deployed("clusters/staging")[0] == deployed("clusters/staging/apps.yaml")[0] == {"default/web": 2}
@@ -226,7 +230,7 @@ def test_a_pattern_does_not_repeat_a_file_of_values_that_is_named():
 
 
 @pytest.mark.parametrize("has_folders", [False, True])
-def test_too_many_missing_charts_are_refused_at_once_with_the_one_download_that_is_needed(has_folders, monkeypatch):
+def test_too_many_missing_charts_are_refused_at_once_and_one_of_them_needs_one_download(has_folders, monkeypatch):
     require_kubernetes("helm")
     monkeypatch.setattr(following, "MOST_CHARTS", 2)
     for name, values in (("agent", {}), ("web", {"service": {"port": 80}}), ("worker", {})):
@@ -237,8 +241,11 @@ def test_too_many_missing_charts_are_refused_at_once_with_the_one_download_that_
             write(f"cluster/{name}.yaml", sync(name, f"apps/{name}"))
     rendered, read = [], following.Declared.read
     monkeypatch.setattr(following.Declared, "read", lambda self: rendered.append(self.path.name) or read(self))
-    (folder,) = re.findall(r"`helm pull \S+/web --untar --untardir (\S+) && [^&]* survive \. --app=web`", refusal("."))
-    assert rendered == ["web"] * has_folders
+    assert "survive . --app=NAME`, and repeat --app for more. The names are agent, web, worker" in refusal(".")
+    assert rendered == []
+    write("docs.yaml", workload("docs"))
+    [part] = deployed(".", "docs.yaml", apps=["web"], unread=["HelmRelease/default/web"])[1].unread
+    (folder,) = re.findall(r"^helm pull \S+/web --untar --untardir (\S+)$", part.command)
     shop(f"{folder}/web")
     assert deployed(apps=["web"])[0] == {"default/web": 1}
 
@@ -283,14 +290,16 @@ def test_one_command_fetches_the_charts_to_where_the_next_run_finds_them(tmp_pat
         till["spec"]["sources"] = [till["spec"].pop("source"), {"repoURL": URL, "ref": "own"}]
         write("till.yaml", {"a": 5})
         write("apps/all.yaml", release(of=published, values={"a": 2}), till)
-        _, sources = deployed("apps", unread=["Application/default/till", "HelmRelease/default/web"])
-        (command,) = re.findall("`(helm pull .*)`", " ".join(sources.notes))
+        write("apps/docs.yaml", deployment("docs"), service("docs"))
+        answer = capstan.survive("apps", world="sim", faults=["delete"], jobs=1)
+        assert [part.name for part in answer.unread] == ["Application/default/till", "HelmRelease/default/web"]
+        (command,) = re.findall(r"`(sh \S+fetch.sh)`", describe(answer))
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
             subprocess.run(command, shell=True, check=True)
         finally:
             server.shutdown()
-    assert deployed("apps")[0] == {"default/web": 2, "shop/till": 5}
+    assert deployed("apps")[0] == {"default/docs": 2, "default/web": 2, "shop/till": 5}
 
 
 def test_what_is_in_a_registry_or_in_another_repository_is_named_with_its_command():
@@ -343,18 +352,18 @@ def test_argo_has_options_for_helm_kustomize_and_directories():
     assert "'image': 'host:5000/new:2'" in str([each.object for each in sources.manifests])
 
 
-def test_a_chart_of_too_many_applications_is_refused_with_a_command_that_works(monkeypatch):
+def test_a_chart_of_too_many_applications_is_refused_with_their_names(monkeypatch):
     monkeypatch.setattr(following, "MOST_CHARTS", 2)
     shop()
     each = yaml.safe_dump(application("{{ $name }}", "charts/shop", helm={"values": "a: {{ $count }}"}))
     chart("charts/all", "{{ range $name, $count := .Values.apps }}\n---\n" + each + "{{ end }}")
     write("charts/all/values-production.yaml", {"apps": {"api": 2, "till": 3, "web": 4}})
-    assert "survive . --app=api`" in refusal(".")
+    assert "survive . --app=NAME`, and repeat --app for more. The names are api, till, web" in refusal(".")
     assert deployed(apps=["api", "web"])[0] == {"shop/api": 2, "shop/web": 4}
     assert "name one of api, till, web" in refusal(".", apps=["wep"])
 
 
-def test_of_the_applications_for_several_environments_and_clusters_one_is_taken():
+def test_the_applications_for_several_environments_and_clusters_are_listed():
     write("web/web.yaml", workload())
     write("runner/runner.yaml", workload("runner"))
     write(
@@ -365,9 +374,11 @@ def test_of_the_applications_for_several_environments_and_clusters_one_is_taken(
         application("web-asia", "web", cluster="asia"),
         application("test-runner", "runner"),
     )
-    found, sources = deployed()
-    assert found == {"shop/web": 1, "shop/runner": 1}
-    assert "Application/default/web-staging and Application/default/web-asia" in str(sources.notes)
+    assert offered(".") == {
+        "cluster in-cluster, staging": {"staging/web": 1, "shop/runner": 1},
+        "cluster in-cluster, no named environment": {"shop/web": 1, "shop/runner": 1},
+        "cluster asia": {"shop/web": 1},
+    }
     assert deployed(apps=["web-staging"])[0] == {"staging/web": 1}
 
 
@@ -466,15 +477,14 @@ def test_a_chart_without_its_workloads_is_unread_unless_its_declaration_switches
     assert deployed()[0] == {"default/docs": 1}
 
 
-def test_a_second_production_is_set_apart_from_staging_and_from_a_copy():
+def test_each_production_is_listed_however_it_is_deployed():
     places = {"prod-eu": 2, "prod-uk": 2, "prod-us": 1, "staging": 1}
     for name, replicas in places.items():
         write(f"web/{name}/web.yaml", workload(replicas=replicas))
         write(f"clusters/{name}/sync.yaml", sync("web", f"web/{name}"))
     write("apps.yaml", *(application(f"web-{name}", f"web/{name}", cluster=name) for name in places))
-    assert deployed("apps.yaml")[1].other_productions == ["Application/default/web-prod-us"]
-    assert deployed("clusters")[1].other_productions == ["clusters/prod-uk/sync.yaml", "clusters/prod-us/sync.yaml"]
-    assert "web/prod-us" in deployed("web")[1].other_productions
+    for path in ("apps.yaml", "clusters", "web"):
+        assert [sum(own.values()) for own in offered(path).values()] == list(places.values())
 
 
 def test_a_declaration_is_excluded_by_the_file_in_which_it_is_written():

@@ -3,6 +3,8 @@
 import asyncio
 import json
 import os
+import re
+import shlex
 from contextlib import nullcontext
 from pathlib import Path
 from types import SimpleNamespace
@@ -54,6 +56,23 @@ def refusal(*paths, **options):
     with pytest.raises(UsageError) as caught:
         Sources(paths, **options).read()
     return str(caught.value)
+
+
+def offered(*paths, **options):
+    """Carries out each command that is listed. Returns the replicas by "namespace/name", for each alternative."""
+    found = {}
+    for title, command in re.findall(r"^  (.*): `.* survive (.*)`$", refusal(*paths, **options), re.MULTILINE):
+        words = shlex.split(command)
+        flags = {"--exclude=": "excluded", "--app=": "apps", "--values=": "values", "--set=": "settings"}
+        given = {name: [w.removeprefix(flag) for w in words if w.startswith(flag)] for flag, name in flags.items()}
+        sources = Sources([word for word in words if not word.startswith("--")], **given)
+        try:
+            objects = [each.object for each in sources.read() if each.object["kind"] == "Deployment"]
+        except UsageError as error:
+            found[title] = str(error)
+        else:
+            found[title] = {"{namespace}/{name}".format(**obj["metadata"]): obj["spec"]["replicas"] for obj in objects}
+    return found
 
 
 def chart(path, *objects, **description):
@@ -267,7 +286,7 @@ def test_helm_is_kept_from_downloading_a_schema(commands):
     assert ["--skip-schema-validation" in words for words in commands] == [False, True]
 
 
-def test_production_is_taken_with_its_base_and_components():
+def test_an_overlay_is_chosen_with_its_base_and_components():
     write("base/web.yaml", deployment())
     write("base/unlisted.yaml", deployment("unlisted"))
     kustomization("base", "web.yaml")
@@ -278,11 +297,14 @@ def test_production_is_taken_with_its_base_and_components():
     kustomization("overlays/eu", "../../base", nameSuffix="-eu", namespace="eu")
     kustomization("overlays/production", "../../base", namespace="shop", components=["../../components/budget"])
     kustomization("tests/smoke", "../../overlays/production")
-    objects, left_out = read(".")
+    assert offered(".") == {
+        "overlays/dev": {"default/dev-web": 2},
+        "overlays/eu": {"eu/web-eu": 2},
+        "overlays/production": {"shop/web": 2},
+    }
+    objects, left_out = read(".", excluded=["overlays/dev", "overlays/eu"])
     assert sorted(objects) == ["ConfigMap/budget", "Deployment/web"]
     assert objects["Deployment/web"]["metadata"]["namespace"] == "shop"
-    variant = "it is a variant of overlays/production, which was taken"
-    assert (left_out["overlays/dev"], left_out["overlays/eu"]) == (variant, variant)
     assert {"components/unused", "base/unlisted.yaml", "tests/smoke"} < left_out.keys()
     assert not {"base", "base/web.yaml", "base/kustomization.yaml", "components/budget"} & left_out.keys()
 
@@ -303,23 +325,27 @@ def test_a_base_is_taken_if_its_overlays_do_not_render():
     assert (list(objects), left_out["prod"]) == (["Deployment/web"], "it does not render")
 
 
-def test_plain_variants_are_left_out_by_folder_and_by_file():
+def test_plain_variants_are_listed_by_folder_and_by_file():
     write("k8s/prod/app.yaml", deployment(replicas=3), service())
     write("k8s/dev/mock/app.yaml", deployment("mock"))
     write("old/app.yaml", deployment(replicas=1))
     write("old/settings.yaml", thing("v1", "ConfigMap"))
     write("db/db.yaml", deployment("db"))
     write("db/db-ipv6.yaml", deployment("db", replicas=1))
-    objects, left_out = read(".")
-    assert list(objects) == ["Deployment/db", "Deployment/web", "Service/web"]
-    assert list(left_out) == ["db/db-ipv6.yaml", "k8s/dev/mock/app.yaml", "old/app.yaml", "old/settings.yaml"]
+    assert offered(".") == {
+        "db/db-ipv6.yaml": {"default/db": 1},
+        "db/db.yaml": {"default/db": 2},
+        "k8s/dev": {"default/mock": 2},
+        "k8s/prod": {"default/web": 3},
+        "old": {"default/web": 1},
+    }
 
 
 def test_copies_count_once_and_named_objects_that_differ_are_both_returned():
     write("a/app.yaml", deployment(), thing("v1", "Namespace"))
     write("b/app.yaml", deployment(), deployment("b"), thing("v1", "Namespace", metadata={"labels": {"a": "b"}}))
-    write("c/app.yaml", deployment(replicas=3))
     assert sorted(read(".", "b/app.yaml")[0]) == ["Deployment/b", "Deployment/web", "Namespace/web"]
+    write("c/app.yaml", deployment(replicas=3))
     assert names(Sources(["a", "c"]).read()) == ["web", "web", "web"]
 
 
@@ -345,10 +371,10 @@ def test_plain_manifests_are_a_variant_of_an_overlay_in_another_namespace():
     write("services/prod/app.yaml", *workloads, deployment("db"), deployment("queue"))
     write("all.yaml", *workloads)
     kustomization("services/prod", "app.yaml", namespace="shop")
-    assert read(".")[1]["all.yaml"] == "it is a variant of services/prod, which was taken"
+    assert list(offered(".")) == ["all.yaml", "services"]
 
 
-def test_a_chart_is_preferred_to_what_was_rendered_from_it_and_gets_the_values():
+def test_values_choose_a_chart_over_what_was_rendered_from_it():
     chart("charts/shop", released())
     chart("charts/common", type="library")
     write("rendered.yaml", deployment("live-web"))
@@ -356,7 +382,10 @@ def test_a_chart_is_preferred_to_what_was_rendered_from_it_and_gets_the_values()
     assert {name: obj["spec"]["replicas"] for name, obj in objects.items()} == {"Deployment/mine-web": 5}
     assert list(left_out) == ["charts/common", "rendered.yaml"]
     chart("charts/mail", released("mail"))
-    assert list(read(".")[0]) == ["Deployment/release-mail", "Deployment/release-web"]
+    assert offered(".") == {
+        "charts": {"default/release-mail": 2, "default/release-web": 2},
+        "rendered.yaml": {"default/live-web": 2},
+    }
     assert "--set: is for one Helm chart, and there are charts/mail and" in refusal(".", settings=["count=5"])
 
 
@@ -367,11 +396,11 @@ def test_a_chart_without_its_dependencies_is_refused_and_no_test_is_tried_in_its
     assert "run `helm dependency build shop`" in refusal(path)
 
 
-def test_a_collection_of_charts_is_refused_after_a_look_at_the_first_ten(commands):
+def test_a_collection_of_charts_is_listed_before_any_is_rendered(commands):
     for number in range(MOST_RENDERED + 1):
         write(f"charts/c{number}/Chart.yaml", "name: shop")
-    assert "name those of your application, such as charts/c0, charts/c1," in refusal(".")
-    assert len(commands) == 10
+    assert refusal(".").count(" survive charts/c") == MOST_RENDERED + 1
+    assert commands == []
 
 
 def test_a_chart_sees_the_kinds_and_the_release_that_are_served():

@@ -97,9 +97,9 @@ def test_each_reason_either_leaves_a_gap_or_says_that_the_path_is_no_part(tmp_pa
         account.leave_out(folder, reason)
         gaps.update(reason.name for _ in account.unread())
     assert set(Reason.__members__) - gaps == {
-        *("NO_MANIFEST", "OTHER_TOOL", "COMPOSE", "SCENARIO", "SETTINGS", "PATCH", "VARIANT", "EXAMPLE", "PART"),
+        *("NO_MANIFEST", "OTHER_TOOL", "COMPOSE", "SCENARIO", "SETTINGS", "PATCH", "FILLED_IN", "EXAMPLE", "PART"),
         *("UNUSED", "UNLISTED", "PACKAGED", "NOTHING_TO_ENTER", "ANSWER", "OWN", "EXCLUDED", "REPEATED"),
-        *("OTHER_ENVIRONMENT", "ONLY_SECRETS", "OTHER_CLUSTER", "UNDECLARED", "DECLARED_ELSEWHERE", "NOTHING_MORE"),
+        *("NOT_CHOSEN", "ONLY_SECRETS", "UNDECLARED", "DECLARED_ELSEWHERE", "NOTHING_MORE"),
     }
 
 
@@ -208,7 +208,8 @@ def test_the_first_lines_claim_nothing_of_an_unread_declaration_or_another_produ
     regions = {
         f"api/prod-{name}/api.yaml": yaml.safe_dump(deployment("api", replicas=len(name))) for name in ("eu", "usa")
     }
-    assert "Also for production, but not tried: repo/api/prod-usa." in report_of(survive(regions)).verdict
+    with pytest.raises(UsageError, match=r"(?s)repo/api/prod-eu: `.*repo/api/prod-usa: `"):
+        survive(regions)
 
 
 @pytest.mark.slow

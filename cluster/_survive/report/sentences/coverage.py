@@ -5,7 +5,7 @@ import textwrap
 
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.code_spans import ours
-from cluster._survive.application.unread import Unread
+from cluster._survive.application.unread import FETCH_SCRIPT, Unread, downloads
 from cluster._survive.phrases import listed
 from cluster._survive.report.result import Survival
 
@@ -21,7 +21,7 @@ def extent(survival: Survival) -> str:
     if survival.unread:
         tried += f", and could not read {counted(len(survival.unread), 'more part')}"
     if survival.other_productions:
-        tried += f". Also for production, but not tried: {listed(survival.other_productions)}"
+        tried += f". Not chosen, and so not tried: {listed(survival.other_productions)}"
     if survival.undeclared and not survival.unread:  # an unread part may be their declaration
         first, *others = survival.undeclared
         places = f"{first} and {counted(len(others), 'more place')}" if others else first
@@ -46,4 +46,8 @@ def way_on(survival: Survival) -> str:
         return ""
     first = survival.missing[0]
     text = "To do without a part, exclude it as in `--exclude={}`, or accept it in survive.yaml as `{}`."
-    return ours(text, shlex.quote(first.name), first.id)
+    words = [shlex.quote(first.name), first.id]
+    if downloads(survival.unread):
+        text += " To fetch all that is missing, run `sh {}`."
+        words.append(shlex.quote(str(survival.folder / FETCH_SCRIPT)))
+    return ours(text, *words)

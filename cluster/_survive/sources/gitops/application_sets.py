@@ -11,7 +11,7 @@ from itertools import takewhile
 from pathlib import Path
 
 from cluster._base.documents.reader import read_text
-from cluster._base.errors import StatusError
+from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api.meta import Object, namespace_of
 from cluster._kubernetes.api.patch import merge
 from cluster._kubernetes.api.selectors import Selector, from_label_selector
@@ -30,6 +30,8 @@ from cluster._survive.sources.gitops.declarations import (
 )
 from cluster._survive.sources.gitops.set_templates import filled, flattened
 
+MOST_DECLARATIONS = 2000
+"""The declarations of one input, and the rows that the generators of one ApplicationSet make on their way to them."""
 _OF_SET = (
     *("generators", "template", "templatePatch", "goTemplate", "goTemplateOptions", "syncPolicy", "strategy"),
     *("preservedFields", "ignoreApplicationDifferences", "applyNestedSelectors"),
@@ -42,13 +44,17 @@ _OF_GENERATORS = {
 }
 
 
+class TooMany(UsageError):
+    """The input expands beyond a limit. That refuses all of it, whereas other errors leave a part unread."""
+
+
 def applications_of(declaration: Manifest, checkout: Checkout) -> list[Manifest]:
     """Raises UsageError."""
     spec = known_fields(declaration.object.get("spec"), "spec", _OF_SET)
     is_go = bool(spec.get("goTemplate"))
+    generators = _Generators(checkout, is_go, declaration.place_of("spec.generators"))
     found = []
-    for generator in mappings(spec, "generators"):
-        rows = _Generators(checkout, is_go).rows(generator, {})
+    for generator, rows in [(each, generators.rows(each, {})) for each in mappings(spec, "generators")]:
         template = merge(field_at(spec, "template"), _stated(field_at(generator, _kind_of(generator), "template")))
         for body, patch in filled([template, spec.get("templatePatch")], rows, is_go=is_go):
             found.append(_application(declaration, merge(body, mapping_in(patch, "templatePatch"))))
@@ -73,9 +79,19 @@ def _kind_of(generator: Object) -> str:
 
 
 class _Generators:
-    def __init__(self, checkout: Checkout, is_go: bool) -> None:
+    def __init__(self, checkout: Checkout, is_go: bool, place: str) -> None:
         self._checkout = checkout
         self._is_go = is_go
+        self._place = place
+        self._made = 0
+
+    def _counted(self, rows: list[Object]) -> list[Object]:
+        """A matrix asks its second generator once for each row of its first, and so ends as soon as it is too large."""
+        self._made += len(rows)
+        if self._made > MOST_DECLARATIONS:
+            text = f"its generators make more rows than the limit of {MOST_DECLARATIONS}"
+            raise TooMany(text, place=self._place, remedy="shorten them in a copy, or leave it out with --exclude")
+        return rows
 
     def rows(self, generator: Object, outer: Object) -> list[Object]:
         """Returns the parameters of each Application. `outer` has those of the first generator of a matrix."""
@@ -92,7 +108,7 @@ class _Generators:
         return [row for row in make(fields, outer) if selector.matches(flattened(row))]
 
     def _list(self, fields: Object, outer: Object) -> list[Object]:
-        return [*mappings(fields, "elements"), *_rows_in(fields.get("elementsYaml"), "elementsYaml")]
+        return self._counted([*mappings(fields, "elements"), *_rows_in(fields.get("elementsYaml"), "elementsYaml")])
 
     def _matrix(self, fields: Object, outer: Object) -> list[Object]:
         generators = mappings(fields, "generators")
@@ -118,6 +134,7 @@ class _Generators:
         for top, file in self._chosen(fields, "files"):
             contents = _rows_in(read_text(below(top, str(file))), str(file)) or [{}]
             rows += [content | self._of_path(file.parent, file.name, prefix) for content in contents]
+        self._counted(rows)
         if not fields.get("values"):
             return rows
         values = filled(fields["values"], [outer | row for row in rows], is_go=self._is_go)

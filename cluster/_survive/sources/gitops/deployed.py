@@ -7,7 +7,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from cluster._survive.application.unread import one_command
 from cluster._survive.phrases import distinct
 from cluster._survive.sources import kustomizations
 from cluster._survive.sources.chart_values import templates_of
@@ -124,8 +123,6 @@ class Deployed:
 
     def remarks(self) -> list[str]:
         assumed = [remark for each in self._references.values() for remark in each.checkout.remarks]
-        if command := one_command(self._account.unread()):
-            assumed.append(f"This fetches all that is missing: `{command}`")
         return [*self.following.remarks(), *distinct(assumed)]
 
     def teach(self, output: OutputFilter) -> None:

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import re
-import shlex
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -20,7 +18,7 @@ from cluster._survive.sources import empty_charts
 from cluster._survive.sources.chart_values import texts_of
 from cluster._survive.sources.charts import Helm
 from cluster._survive.sources.gitops import argo, flux
-from cluster._survive.sources.gitops.application_sets import applications_of
+from cluster._survive.sources.gitops.application_sets import MOST_DECLARATIONS, TooMany, applications_of
 from cluster._survive.sources.gitops.checkout import MissingChart, texts_in, written_in
 from cluster._survive.sources.gitops.declarations import (
     APPLICATION,
@@ -30,20 +28,16 @@ from cluster._survive.sources.gitops.declarations import (
     is_declaration,
     may_declare,
 )
-from cluster._survive.sources.gitops.environments import Environment, environment_of
+from cluster._survive.sources.gitops.environments import Environment, Installed, check_fit, environment_of
 from cluster._survive.sources.gitops.model import Declared
 from cluster._survive.sources.gitops.overrides import Overrides
 from cluster._survive.sources.gitops.references import References, ref_to
-from cluster._survive.sources.installations import Rank
 from cluster._survive.sources.left_out import Account, Reason, Unusable
 from cluster._survive.sources.manifest_files import Reading
 from cluster._survive.sources.variants import Identity, identity_of, is_workload
 
 MOST_CHARTS, MOST_FOLDERS = 40, 300
 """What is rendered for one answer. A chart takes up to a second, and a folder a tenth of that."""
-_MOST_DECLARATIONS = 2000
-"""This ends a cycle that makes new names, also where --app keeps it from counting."""
-_MOST_PROBED = 6
 _AT_ONE_TIME = 4
 
 
@@ -54,6 +48,7 @@ class _Entry:
     manifest: Manifest
     references: References
     is_wanted: bool
+    parent: _Entry | None
 
     @cached_property
     def name(self) -> str:
@@ -61,7 +56,7 @@ class _Entry:
 
     @cached_property
     def environment(self) -> Environment:
-        return environment_of(self.manifest.object)
+        return environment_of(self.manifest.object, self.parent.environment.cluster if self.parent else "")
 
 
 def declared_by(declaration: Manifest, references: References, usual: Helm) -> list[Declared]:
@@ -98,9 +93,9 @@ class Following:
         self._entries: dict[str, _Entry] = {}
         self._waiting: list[_Entry] = []
         self._rendered: list[Declared] = []
-        self._pulls: dict[_Entry, str] = {}
-        """The command that fetches each missing chart."""
-        self._other_environments: list[str] = []
+        self._missing_charts = 0
+        self._installed: dict[_Entry, Installed] = {}
+        """The wanted declarations that were not named, and so may be for different clusters."""
         self._repeated: list[str] = []
         self._may_declare = cache(chart_may_declare)
 
@@ -110,23 +105,25 @@ class Following:
         for manifest in manifests:
             obj = manifest.object
             self.applied.setdefault(Ref.of(obj), obj)
+            if is_declaration(obj) and parent:
+                self._installed.pop(parent, None)
             if not is_declaration(obj) or self._is_known(obj):
                 continue
             is_wanted = parent.is_wanted if parent else not self._apps
-            entry = _Entry(manifest, references, is_wanted or self._is_named(obj))
+            entry = _Entry(manifest, references, is_wanted or self._is_named(obj), parent)
             self._entries[entry.name] = entry
             self._waiting.append(entry)
             self.is_nested |= parent is not None
+            if len(self._entries) > MOST_DECLARATIONS:  # this also ends a cycle that makes new names
+                text = f"the input has more declarations than the limit of {MOST_DECLARATIONS}"
+                raise TooMany(text, place=manifest.place_of(""), remedy="name a folder of it")
 
     def run(self) -> None:
-        """Raises UsageError if there is too much to render."""
+        """Raises UsageError if there is too much to render, and Undecided if it is for several clusters."""
         while self._waiting:
-            if len(self._entries) > _MOST_DECLARATIONS:
-                raise UsageError(f"the input has over {_MOST_DECLARATIONS} declarations", remedy="name a folder of it")
             first = min(map(self._turn_of, self._waiting))
             turn = [entry for entry in self._waiting if self._turn_of(entry) == first]
             self._waiting = [entry for entry in self._waiting if entry not in turn]
-            turn.sort(key=lambda entry: entry.environment.rank)
             parts = {declared: entry for entry in turn for declared in self._to_render(entry)}
             self._count(parts)
             with ThreadPoolExecutor(_AT_ONE_TIME) as pool:
@@ -136,22 +133,26 @@ class Following:
                     self._fail(entry, outcome)
                 else:
                     self._take(entry, declared, outcome)
+        self._check_fit()
+
+    def _check_fit(self) -> None:
+        """A declaration that has rendered no workload, such as one for an issuer, shows no other environment."""
+        installed = self._installed.values()
+        check_fit([each for each in installed if not each.objects or any(map(is_workload, each.objects))])
+
+    def missing_apps(self) -> list[str]:
+        names = {name for entry in self._entries.values() for name in _names_of(entry.manifest.object)}
+        return [app for app in self._apps if app not in names]
 
     def check_apps(self) -> None:
-        objects = [entry.manifest.object for entry in self._entries.values()]
-        for app in self._apps:
-            if not any(app in _names_of(obj) for obj in objects):
-                names = ", ".join(sorted(set(map(name_of, objects))))
-                remedy = f"name one of {names}" if names else "leave the option out"
-                raise UsageError(f"nothing that was read declares {app!r}", place="--app", remedy=remedy)
+        for app in self.missing_apps():
+            remedy = f"name one of {self._names()}" if self._entries else "leave the option out"
+            raise UsageError(f"nothing that was read declares {app!r}", place="--app", remedy=remedy)
 
     def remarks(self) -> list[str]:
         taken = [each.title for each, own in self.readings.items() if any(is_workload(m.object) for m in own.manifests)]
         sentences = {
             "The workloads were taken as declared by {}.": taken,
-            "Left out, because they are for other environments or clusters: {}. Name one with --app to try it.": (
-                self._other_environments
-            ),
             "Left out, because an object of the same name was taken: {}.": self._repeated,
         }
         return [sentence.format(listed(distinct(names))) for sentence, names in sentences.items() if names]
@@ -165,7 +166,7 @@ class Following:
     def _is_known(self, obj: Object) -> bool:
         """This ends cycles. An Application that installs itself may have got its namespace only then."""
         if earlier := self._entries.get(object_name(obj)):
-            if earlier.environment != environment_of(obj):
+            if environment_of(earlier.manifest.object) != environment_of(obj):
                 self._repeated.append(f"a second {obj['kind']} {name_of(obj)}")
             return True
         alike = (each.manifest.object for each in self._entries.values() if not each.manifest.names_namespace)
@@ -185,21 +186,31 @@ class Following:
         if not entry.is_wanted and self._has_met_apps() and entry.manifest.object["kind"] in (APPLICATION, SET):
             self._note_unwanted(entry.manifest, entry.references)
             return []  # unlike those of Flux, these bring nothing that another refers to
-        if self._is_excluded(entry) or self._leave_out_other_environment(entry):
+        if entry.name in self._account.not_chosen or self._is_excluded(entry):
             return []
         try:
             if entry.manifest.object["kind"] == SET:
                 self.add(applications_of(entry.manifest, entry.references.checkout), entry.references, entry)
                 return []
             found = declared_by(entry.manifest, entry.references, self._usual)
+        except TooMany:
+            raise
         except UsageError as error:
+            self._note_installed(entry, [])
             self._fail(entry, error)
             return []
         if entry.is_wanted:
             found = list(map(self._with_options, found))
         self.declared += found
         found = [declared for declared in found if not excludes(declared.path)]
+        if found:
+            self._note_installed(entry, found)
         return [each for each in found if entry.is_wanted or not each.helm or self._may_declare(each.path)]
+
+    def _note_installed(self, entry: _Entry, parts: Sequence[Declared]) -> None:
+        obj = entry.manifest.object
+        if entry.is_wanted and obj["kind"] != SET and not self._is_named(obj):
+            self._installed[entry] = Installed(obj, entry.environment, [each.path for each in parts], [])
 
     def _with_options(self, declared: Declared) -> Declared:
         if not self._overrides.options or not declared.helm or self._account.scope.excludes(declared.path):
@@ -220,62 +231,29 @@ class Following:
             return False
         return scope.excludes(manifest.source, entry.name) or scope.excludes_place(manifest.place_of(""))
 
-    def _leave_out_other_environment(self, entry: _Entry) -> bool:
-        if not entry.is_wanted or self._is_named(entry.manifest.object):
-            return False
-        rivals = (other.environment for other in self._entries.values() if other.is_wanted)
-        if is_other := any(map(entry.environment.yields_to, rivals)):
-            self._other_environments.append(entry.name)
-        return is_other
-
     def _count(self, parts: dict[Declared, _Entry]) -> None:
         """Counts also the charts that are missing or that `parts` will declare, so that no work precedes a refusal."""
         self._rendered += [each for each, entry in parts.items() if entry.is_wanted or each.helm]
-        charts = [each for each in self._rendered if each.helm]
-        folders = [each for each in self._rendered if not each.helm]
-        ahead = {each: release for each in parts if parts[each].is_wanted and (release := _only_release_in(each))}
+        folders = sum(not each.helm for each in self._rendered)
+        ahead = [release for each in parts if parts[each].is_wanted and (release := _only_release_in(each))]
         if self._account.scope.excluded:
-            ahead = {}  # only a rendered release has the name by which it may be excluded
-        count = len(charts) + len(self._pulls) + len(set(map(name_of, ahead.values())))
-        if count > MOST_CHARTS:
-            holders = {each: parts[each] for each in sorted(ahead, key=lambda each: _as_example(ahead[each]))}
-            raise self._refusal(f"{count} installations of charts", MOST_CHARTS, self._examples(charts, holders))
-        if len(folders) > MOST_FOLDERS:
-            raise self._refusal(f"{len(folders)} installations of folders", MOST_FOLDERS, self._examples(folders, {}))
+            ahead = []  # only a rendered release has the name by which it may be excluded
+        charts = len(self._rendered) - folders + self._missing_charts + len(set(map(name_of, ahead)))
+        for count, what, most in ((charts, "charts", MOST_CHARTS), (folders, "folders", MOST_FOLDERS)):
+            if count > most:
+                self._check_fit()  # one cluster may be within the limit
+                text = f"the input declares at least {count} installations of {what}, and the limit is {most}"
+                remedy = f"choose with `{self._command} --app=NAME`, and repeat --app for more. The names are"
+                raise UsageError(text, remedy=f"{remedy} {self._names()}")
 
-    def _refusal(self, what: str, most: int, examples: Iterator[tuple[Manifest, list[str]]]) -> UsageError:
-        declarations = [*(each.declaration for each in self._rendered), *(entry.manifest for entry in self._pulls)]
-        example, pulls = next(examples, (declarations[-1], list[str]()))
-        option = shlex.quote(f"--app={name_of(example.object)}")
-        command = " && ".join([*pulls, f"{self._command} {option}"])
-        names = ", ".join(sorted({name_of(each.object) for each in declarations}))
-        remedy = f"choose with --app, which can be repeated, as in `{command}`. The names are {names}"
-        return UsageError(f"the input declares at least {what}, and the limit is {most}", remedy=remedy)
-
-    def _examples(
-        self, on_disk: list[Declared], holders: dict[Declared, _Entry]
-    ) -> Iterator[tuple[Manifest, list[str]]]:
-        """Yields declarations to suggest, with their downloads. A chart that is used often is the owner's own."""
-        paths = [declared.path for declared in on_disk]
-        candidates = sorted(on_disk, key=lambda each: (each in self.readings, -paths.count(each.path)))
-        yield from ((each.declaration, []) for each in candidates[:_MOST_PROBED] if _can_be_asked(each))
-        for holder, parent in list(holders.items())[:_MOST_PROBED]:
-            earlier = len(self._waiting)
-            with suppress(UsageError):
-                self.add(holder.read().manifests, parent.references, parent)
-            for entry in self._waiting[earlier:]:
-                if any(map(_can_be_asked, self._to_render(entry))):
-                    yield parent.manifest, []
-                elif entry in self._pulls:
-                    yield parent.manifest, [self._pulls[entry]]
-        for entry in sorted(self._pulls, key=lambda entry: _as_example(entry.manifest.object)):
-            yield entry.manifest, [self._pulls[entry]]
+    def _names(self) -> str:
+        return ", ".join(sorted({name_of(entry.manifest.object) for entry in self._entries.values()}))
 
     def _fail(self, entry: _Entry, error: UsageError) -> None:
         if not entry.is_wanted:
             return
         if isinstance(error, MissingChart):
-            self._pulls[entry] = error.command
+            self._missing_charts += 1
         reason = f"{error.place}: {error.args[0]}" if error.place else error.args[0]
         remedy = error.remedy or "correct the declaration, or what it names"
         part = Unread(entry.manifest.source, reason, remedy, "", entry.name, entry.manifest.place_of(""))
@@ -285,11 +263,8 @@ class Following:
 
     def _take(self, entry: _Entry, declared: Declared, reading: Reading) -> None:
         found = [each for each in reading.manifests if not self._account.scope.excludes(each.source)]
-        if entry.is_wanted and self._is_for_other_cluster(entry, found):
-            self._other_environments.append(entry.name)
-            if entry.environment.rank <= Rank.UNMARKED and not all(map(self._was_taken, found)):
-                self._account.other_productions.append(entry.name)
-            return
+        if entry in self._installed:
+            self._installed[entry].objects.extend(manifest.object for manifest in found)
         self.add(found, entry.references, entry)
         if not entry.is_wanted:
             return
@@ -313,14 +288,6 @@ class Following:
                 self._repeated.append(f"{identity.kind} {identity.name} of {declared.title}")
         self.readings[declared] = replace(reading, manifests=kept)
 
-    def _was_taken(self, manifest: Manifest) -> bool:
-        earlier = self.objects.get(identity_of(manifest.object))
-        return earlier is not None and earlier[0].object.get("spec") == manifest.object.get("spec")
-
-    def _is_for_other_cluster(self, entry: _Entry, found: Iterable[Manifest]) -> bool:
-        earlier = (self.objects.get(identity_of(each.object)) for each in found if is_workload(each.object))
-        return any(owner.environment.cluster != entry.environment.cluster for _, owner in filter(None, earlier))
-
 
 def inputs_of(parts: Iterable[Declared]) -> set[Path]:
     found: set[Path] = set()
@@ -336,12 +303,6 @@ def _only_release_in(declared: Declared) -> Object | None:
     found = [each.object for file, text in texts if has_kind(text, RELEASE) for each in written_in(file, text)]
     releases = [obj for obj in found if obj["kind"] == RELEASE]
     return releases[0] if len(releases) == 1 else None
-
-
-def _as_example(declaration: Object) -> tuple[bool, bool, int]:
-    """Sorts a small application first whose values speak of a Service and of a way to it."""
-    text = str(declaration.get("spec"))
-    return not re.search(r"\bservice'?:", text), not re.search(r"\b(ingress|route)'?:", text), len(text)
 
 
 def _outcome(declared: Declared) -> Reading | UsageError:
@@ -361,12 +322,6 @@ def _has_lost_workloads(declared: Declared, reading: Reading) -> bool:
         return empty_charts.is_empty(declared.path, defaults.read(declared.path))
     except UsageError:
         return False  # the defaults reach templates that the declaration does not
-
-
-def _can_be_asked(declared: Declared) -> bool:
-    outcome = _outcome(declared)
-    objects = [] if isinstance(outcome, UsageError) else [manifest.object for manifest in outcome.manifests]
-    return any(map(is_workload, objects)) and any(obj["kind"] == "Service" for obj in objects)
 
 
 def _names_of(obj: Object) -> set[str]:

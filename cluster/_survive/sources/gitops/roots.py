@@ -1,8 +1,8 @@
-"""Finds the declarations of a folder that no other leads to, and takes those of one cluster."""
+"""Finds the declarations of a folder that no other leads to, and checks that they are those of one cluster."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -12,13 +12,23 @@ from cluster._kubernetes.api.meta import name_of
 from cluster._survive.application.model import Manifest
 from cluster._survive.application.unread import object_name
 from cluster._survive.phrases import grouped
+from cluster._survive.sources import alternatives
+from cluster._survive.sources.alternatives import Alternative, Undecided
 from cluster._survive.sources.charts import Helm
-from cluster._survive.sources.gitops.application_sets import applications_of
+from cluster._survive.sources.gitops.application_sets import MOST_DECLARATIONS, applications_of
 from cluster._survive.sources.gitops.checkout import files_of_values, real, texts_in, written_in
 from cluster._survive.sources.gitops.declarations import KUSTOMIZATION, RELEASE, SET, is_declaration, may_declare
 from cluster._survive.sources.gitops.following import chart_may_declare, declared_by, inputs_of
 from cluster._survive.sources.gitops.references import References
-from cluster._survive.sources.installations import Form, Found, Installation, Rank, is_environment, is_for_production
+from cluster._survive.sources.installations import (
+    Form,
+    Found,
+    Installation,
+    Rank,
+    is_environment,
+    is_for_production,
+    is_for_tests,
+)
 from cluster._survive.sources.left_out import Account, Reason, Unusable
 from cluster._survive.sources.manifest_files import Reading, read_found
 
@@ -49,7 +59,7 @@ class Roots:
     """Finds the declarations of a folder from which all others are reached.
 
     `taken` are the roots whose objects are applied. `named` has the real paths of all that any declaration reads,
-    in any environment, and of the declarations themselves."""
+    in any environment, and of the declarations themselves. Raises Undecided if they are for several clusters."""
 
     def __init__(self, top: Path, found: Found, references: References, usual: Helm, account: Account) -> None:
         self._top, self._references, self._usual, self._account = top, references, usual, account
@@ -62,15 +72,39 @@ class Roots:
         self.named = {path for root in roots for path in (real(root.path), *root.inputs)}
         self.taken: dict[Root, Reading] = {}
         self.has_any = bool(roots)
-        self._clusters: dict[Path, tuple[str, Path]] = {}
-        self._names: dict[str, Path] = {}
         if any(root.helm and root.helm.values for root in roots):
             # Beside a chart with the values of production, the defaults of another say nothing of production.
             roots = [root for root in roots if not root.helm or root.helm.values]
-        for root in sorted(
-            self._applied(_outermost(roots)), key=lambda root: (root.installation.rank, -len(root.inputs), root.path)
-        ):
+        roots = [root for root in self._applied(_outermost(roots)) if not account.leave_out_unwanted(root.path)]
+        self._check_fit(roots)  # their paths may show it, which saves rendering each cluster
+        for root in sorted(roots, key=lambda root: (-len(root.inputs), root.path)):
+            self._check_values(root)
             self._offer(root)
+        self._check_fit(list(self.taken))
+
+    def _check_fit(self, roots: list[Root]) -> None:
+        claims: dict[Path, dict[Hashable, object]] = {}
+        for root in roots:
+            own = claims[root.path] = dict(_clusters_of(root.path.relative_to(self._top)).items())
+            for manifest in self.taken.get(root, Reading([])).manifests:
+                if is_declaration(manifest.object):
+                    own[object_name(manifest.object)] = manifest.object
+        # A chart that is named does not get its file of values.
+        alternatives.check(self._top, claims, needs_top=any(root.helm and root.helm.values for root in roots))
+
+    def _check_values(self, root: Root) -> None:
+        """Raises Undecided if a chart of declarations has values for several environments."""
+        files = self._values_of(root.path) if root.helm else []
+        if len(files) > 1:
+            found = [Alternative(str(file), frozenset([str(file)]), root.path, [f"--values={file}"]) for file in files]
+            raise Undecided(found, self._top)
+
+    def _values_of(self, chart: Path) -> list[Path]:
+        """Returns the files for each environment, if the chart has one for production. Else its defaults are that."""
+        files = sorted(chart.glob("*values*.y*ml"))
+        production = list(filter(is_for_production, files))
+        others = [file for file in files if production and is_for_tests(file.name)]
+        return [file for file in (*production, *others) if not self._account.leave_out_unwanted(file)]
 
     def _applied(self, roots: list[Root]) -> list[Root]:
         """Drops what lies unused beside the Kustomizations with which Flux begins."""
@@ -97,7 +131,7 @@ class Roots:
         chart = installation.path
         if not chart_may_declare(chart):
             return
-        values = sorted(filter(is_for_production, chart.glob("*values*.y*ml")))[:1]
+        values = self._values_of(chart)[:1]
         helm = replace(self._usual, values=files_of_values(values, may_be_missing=True))
         reading = helm.read(chart)
         if declarations := [each for each in reading.manifests if is_declaration(each.object)]:
@@ -112,6 +146,8 @@ class Roots:
     def _look_ahead(self, root: Root) -> None:
         waiting = list(root.declarations)
         for declaration in waiting:
+            if len(waiting) > MOST_DECLARATIONS:
+                return  # following them refuses that
             kind = declaration.object["kind"]
             with suppress(UsageError):  # that is reported if the declaration is followed
                 if kind == SET:
@@ -122,41 +158,20 @@ class Roots:
                 root.folders |= {real(each.path) for each in parts if kind == KUSTOMIZATION}
 
     def _offer(self, root: Root) -> None:
-        if self._account.scope.excludes(root.path):
-            self._account.leave_out(root.path, Reason.EXCLUDED)
-            return
-        clusters = _clusters_of(root.path.relative_to(self._top))
-        for folder, name in clusters.items():
-            taken, path = self._clusters.get(folder, (name, root.path))
-            if taken != name:
-                self._leave_out_cluster(root, self._top / folder / name, path)
-                return
-        self._clusters = {folder: (name, root.path) for folder, name in clusters.items()} | self._clusters
         try:
-            reading = root.reading or self._read(root)
+            self.taken[root] = root.reading or self._read(root)
         except UsageError as error:
             reason = error.reason if isinstance(error, Unusable) else Reason.NOT_RENDERED
             self._account.leave_out(root.path, reason, error=error)
             self._offer_files_of(root)
-            return
-        names = [object_name(each.object) for each in reading.manifests if is_declaration(each.object)]
-        if rivals := [self._names[name] for name in names if name in self._names]:
-            self._leave_out_cluster(root, root.path, rivals[0])
-            return
-        self._names |= dict.fromkeys(names, root.path)
-        self.taken[root] = reading
-
-    def _leave_out_cluster(self, root: Root, cluster: Path, taken: Path) -> None:
-        self._account.leave_out(root.path, Reason.OTHER_CLUSTER, taken)
-        if root.installation.rank is Rank.PRODUCTION:
-            self._account.other_productions.append(str(cluster))
 
     def _offer_files_of(self, failed: Root) -> None:
         """The files of a kustomize folder that does not render stand in for it, unless one patches another."""
         names = {name_of(each.object) for each in failed.declarations}
         if failed.installation.kustomization and len(names) == len(failed.declarations):
             for file, own in grouped(failed.declarations, lambda each: Path(each.source)).items():
-                self._offer(Root(failed.installation, file, own, reading=Reading(own)))
+                if not self._account.leave_out_unwanted(file):
+                    self.taken[Root(failed.installation, file, own)] = Reading(own)
 
     def _read(self, root: Root) -> Reading:
         if kustomization := root.installation.kustomization:

@@ -1,0 +1,110 @@
+"""Sorts what cannot be in one cluster together into the alternatives among which the user has to choose."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster._survive.phrases import by_key, distinct, grouped, listed
+from cluster._survive.sources.charts import as_argument
+
+Claims = Mapping[Path, Mapping[Hashable, object]]
+"""What each path defines. Two paths are rivals if they have different values for one key."""
+
+
+@dataclass(frozen=True, slots=True)
+class Alternative:
+    """A cluster, an environment or an installation, with its paths or declarations as `members`.
+
+    Its command names `path` in the place of the folder in which it was found, if that is set, and has the further
+    `options`. `apps` replace those of --app. A baseline is searched for the `files` and `services` that it alone
+    has."""
+
+    title: str
+    members: frozenset[str]
+    path: Path | None = None
+    options: Sequence[str] = ()
+    apps: Sequence[str] = ()
+    files: Collection[Path] = ()
+    services: Collection[str] = ()
+
+
+class Undecided(Exception):
+    """The input has alternatives. They lie in `folder`, unless they are declarations."""
+
+    def __init__(self, alternatives: Sequence[Alternative], folder: Path | None = None) -> None:
+        self.alternatives = alternatives
+        self.folder = folder
+
+
+def check(top: Path, claims: Claims, *, needs_top: bool = False) -> None:
+    """Raises Undecided if there are rivals. With `needs_top`, no command names a path below `top` in its place."""
+    found = list(_split(claims, []))
+    if len(found) < 2:
+        return
+    holders = by_key((path, homes) for homes, kept in found for path in kept)
+    alternatives = []
+    for homes, kept in found:
+        others = [path for path in claims if path not in kept]
+        own = distinct(_widest(path, top, others) for path in kept)
+        named = own[0] if len(own) == 1 and not needs_top else None
+        excluded = [] if named else distinct(_widest(path, top, kept) for path in others)
+        options = [f"--exclude={as_argument(path)}" for path in excluded]
+        files = [path for path in kept if len(holders[path]) == 1]
+        title = listed([str(home) for home in homes])
+        alternatives.append(Alternative(title, frozenset(map(str, kept)), named, options, files=files))
+    raise Undecided(alternatives, top)
+
+
+def _split(claims: Claims, chosen: list[Path]) -> Iterator[tuple[list[Path], Claims]]:
+    """Yields each set without rivals, after the files or folders that set it apart."""
+    rivals = _rivals(claims)
+    if not rivals:
+        yield chosen, claims
+        return
+    home_of = {path: _home(path, rivals) for path in claims}
+    homes = sorted(set(filter(None, home_of.values())))
+    # `web/eu` goes with `db/eu`, and `web-prod.yaml` with `db-prod.yaml`.
+    groups = list(grouped(homes, lambda home: _own_words(home, rivals[home])).values())
+    for group in groups if len(groups) > 1 else [[home] for home in homes]:
+        kept = {path: own for path, own in claims.items() if home_of[path] in (None, *group)}
+        yield from _split(kept, group)
+
+
+def _rivals(claims: Claims) -> dict[Path, set[Path]]:
+    """Returns the files and folders at which the paths of rivals part, each with those beside it."""
+    rivals: dict[Path, set[Path]] = {}
+    for key, paths in by_key((key, path) for path, own in claims.items() for key in own).items():
+        if all(claims[path][key] == claims[paths[0]][key] for path in paths):
+            continue
+        depth = len(os.path.commonprefix([path.parts for path in paths]))
+        homes = {Path(*path.parts[: depth + 1]) for path in paths}
+        for home in homes:
+            rivals.setdefault(home, set()).update(homes)
+    return rivals
+
+
+def _home(path: Path, rivals: Mapping[Path, set[Path]]) -> Path | None:
+    """Returns the outermost of the rivals that has the path. A kustomize folder does not have its own rivals."""
+    for home in (*reversed(path.parents), path):
+        if home in rivals and (home == path or not any(home in other.parents for other in rivals[home])):
+            return home
+    return None
+
+
+def _own_words(home: Path, rivals: Collection[Path]) -> frozenset[str]:
+    words = {path: frozenset(re.split(r"[-_.]", path.name)) for path in rivals}
+    return words[home] - frozenset.intersection(*words.values())
+
+
+def _widest(path: Path, top: Path, others: Collection[Path]) -> Path:
+    """Returns the outermost folder below `top` that has the path and none of the others, or else the path."""
+    folders = (folder for folder in reversed(path.parents) if top in folder.parents)
+    return next((folder for folder in folders if not _has_any(folder, others)), path)
+
+
+def _has_any(folder: Path, paths: Collection[Path]) -> bool:
+    return any(path.parts[: len(folder.parts)] == folder.parts for path in paths)
