@@ -35,6 +35,7 @@ from cluster._survive.command.world import choose_pod_network, choose_world, imi
 from cluster._survive.patches.editor import Editor
 from cluster._survive.report.baseline import Baseline
 from cluster._survive.report.unread import Lacked, judged
+from cluster._survive.sources import pod_counts
 from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.answer_folder import AnswerFolder
@@ -213,6 +214,7 @@ def _in_files(sources: Sources, options: Options, home: Path, earlier: Baseline 
         remedy = "name manifests, a kustomize folder or a Helm chart, or a running cluster with --cluster"
         raise UsageError("there is no application to try", place="survive", remedy=remedy)
     application, changes = take_in(sources.read())
+    pod_counts.check(application)
     scope, lacked = sources.scope, earlier.lacked if earlier else Lacked()
     of_objects = [scope.located(part) for part in application.unread if not scope.excludes_part(part)]
     present = [application.title_of(ref) for ref, _ in application.templates()]
