@@ -88,7 +88,8 @@ def _install_the_same(rendered: Sequence[Piece], other: Sequence[Piece]) -> bool
         is_same = variants.runs_the_same
     else:
         return False
-    if all(obj in rendered[0].objects for piece in other for obj in piece.objects if is_workload(obj)):
+    workloads = filter(is_workload, (obj for piece in other for obj in piece.objects))
+    if all(obj in rendered[0].objects for obj in workloads):
         return False  # a copy counts once
     ours, theirs = ([program for piece in side for program in piece.programs] for side in (rendered, other))
     return variants.are_most_alike(ours, theirs, is_same) or variants.are_most_alike(theirs, ours, is_same)

@@ -263,8 +263,8 @@ class _Reader:
 
     def _account_for_direct(self, declared: set[Path]) -> None:
         """Speaks of what was read without a declaration, unless one has replaced it."""
-        direct = [each for reading in self.readings for each in reading.manifests if not each.installation]
-        origins = distinct(manifest.source for manifest in direct if is_workload(manifest.object))
+        read = (manifest for reading in self.readings for manifest in reading.manifests)
+        origins = distinct(each.source for each in read if is_workload(each.object) and not each.installation)
         if self.unrendered and origins and (declared or any(map(os.path.isdir, origins))):  # a folder was searched
             start = "Further" if declared else "The"
             self.account.remarks.insert(0, f"{start} workloads were taken from {listed(origins)}.")
