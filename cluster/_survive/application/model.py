@@ -101,6 +101,10 @@ class Service:
         return self.spec.get("internalTrafficPolicy") == "Local" and not self.is_headless
 
     @property
+    def serves_metrics(self) -> bool:
+        return self.ref.name.endswith(("metrics", "exporter")) or all(map(is_for_metrics, self.ports))
+
+    @property
     def ports(self) -> list[Object]:
         return [port for port in self.spec.get("ports") or () if port["protocol"] == "TCP"]
 

@@ -7,7 +7,9 @@ from typing import NamedTuple
 
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 from cluster._survive.application.model import Application, Ref, Service
+from cluster._survive.application.options import Options
 
+STATED = "you have said so"
 WEBHOOK_KINDS = ("ValidatingWebhookConfiguration", "MutatingWebhookConfiguration")
 _OTHER_ROUTES = ("GRPCRoute", "TCPRoute", "TLSRoute", "Route", "VirtualService", "IngressRoute", "HTTPProxy")
 _BACKENDS = ("backendRefs", "to", "destination", "services")
@@ -50,6 +52,24 @@ def routes_of(application: Application, namespace: str | None = None) -> Iterato
         yield from _of_ingress(Ref.of(ingress), ingress["spec"])
     for route in application.objects("HTTPRoute", namespace):
         yield from _of_http_route(Ref.of(route), dict_or_empty(route.get("spec")))
+
+
+def entrances_of(application: Application, options: Options) -> dict[Ref, str]:
+    """Returns the Services that the manifests or the user have made entrances, each with the reason."""
+    routes = [*other_ways_in(application), *((route.service, route.owner) for route in routes_of(application))]
+    routed = {service: application.title_of(owner) for service, owner in routes}
+    found = {}
+    for ref, service in application.services.items():
+        stated = options.stated(ref).is_entrance
+        if stated is False:
+            continue
+        if ref in routed:
+            found[ref] = f"{routed[ref]} leads to it"
+        elif service.spec["type"] in ("LoadBalancer", "NodePort") and not service.serves_metrics:
+            found[ref] = f"it has the type {service.spec['type']}"
+        elif stated:
+            found[ref] = STATED
+    return found
 
 
 def other_ways_in(application: Application) -> Iterator[tuple[Ref, Ref]]:

@@ -11,6 +11,7 @@ from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import Application, Ref, Service, Workload, closure, is_for_metrics
 from cluster._survive.application.options import Options
 from cluster._survive.application.request_kinds import Question
+from cluster._survive.application.routes import entrances_of
 from cluster._survive.application.staging import Stage
 from cluster._survive.application.vendoring import vendored_in
 
@@ -65,8 +66,12 @@ class Setup:
         return [workload for ref, workload in self.application.workloads.items() if ref in needed]
 
     @cached_property
+    def entrances(self) -> dict[Ref, str]:
+        return entrances_of(self.application, self.options)
+
+    @cached_property
     def vendored(self) -> frozenset[Ref]:
-        return vendored_in(self.application)
+        return vendored_in(self.application, self.entrances)
 
     def asked_services(self, workload: Ref) -> list[Service]:
         return [service for service in self.application.services_of(workload) if service.ref in self.questions]

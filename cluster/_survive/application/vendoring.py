@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from pathlib import PurePath
 
 from cluster._kubernetes.api.meta import dict_or_empty, labels_of, list_or_empty
@@ -20,10 +21,12 @@ _COPIES = frozenset("vendor vendored upstream third_party third-party .capstan".
 _PART_OF = "app.kubernetes.io/part-of"
 
 
-def vendored_in(application: Application) -> frozenset[Ref]:
+def vendored_in(application: Application, entrances: Iterable[Ref]) -> frozenset[Ref]:
     """Returns such controllers, with the other parts of their products. There are none if nothing else has a
     Service, since they are then what the user asks about."""
-    workloads = [each for each in application.workloads.values() if not _is_exposed(application, each)]
+    # What stands behind an entrance carries the users' requests, so its replicas and hooks are the owner's concern.
+    exposed = {ref for entrance in entrances for ref in application.services[entrance].workloads}
+    workloads = [each for each in application.workloads.values() if each.ref not in exposed]
     controllers = [each for each in workloads if _is_controller(application, each)]
     found = {each.ref for each in controllers if _is_copied(application.manifests[each.ref], each)}
     products = {_product(application, ref) for ref in found} - {None}
@@ -31,12 +34,6 @@ def vendored_in(application: Application) -> frozenset[Ref]:
     found.update([each.ref for each in parts if _is_copied(application.manifests[each.ref], each)])
     has_others = any(application.services_of(ref) for ref in application.workloads.keys() - found)
     return frozenset(found if has_others else ())
-
-
-def _is_exposed(application: Application, workload: Workload) -> bool:
-    """A gateway carries the users' requests, so its replicas and hooks are the owner's concern."""
-    types = (service.spec["type"] for service in application.services_of(workload.ref))
-    return any(each in ("LoadBalancer", "NodePort") for each in types)
 
 
 def _is_controller(application: Application, workload: Workload) -> bool:

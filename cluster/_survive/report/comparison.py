@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from cluster._survive.application.routes import STATED
 from cluster._survive.causes.kinds import CAUSES, NEWER
 from cluster._survive.causes.kinds.budgets import BlockingBudget, BudgetCannotCount, NoDisruptionBudget
 from cluster._survive.causes.kinds.wiring import ServiceIsGone
 from cluster._survive.report.baseline import Baseline, Earlier
-from cluster._survive.report.entrances import STATED
 from cluster._survive.report.provenance import mismatch_of
 from cluster._survive.report.result import Change, Cost, Finding, Survival, Threat
 from cluster._survive.report.safeguards import REPLICAS, ROLLING_UPDATE, SAFEGUARDS, Revision

@@ -6,23 +6,22 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from cluster._survive.application.calls import named_services
-from cluster._survive.application.model import Ref, Service, is_for_metrics
+from cluster._survive.application.model import Ref, Service
 from cluster._survive.application.monitoring import leads_to_monitoring
 from cluster._survive.application.options import names_of
-from cluster._survive.application.routes import other_ways_in, routes_of
 from cluster._survive.application.setup import Setup
 from cluster._survive.causes.evidence import severity
 from cluster._survive.report.result import Finding, Role, Threat
 from cluster._survive.trials import grounds
 
-STATED, UNCALLED = "you have said so", "no other Service needs it"
+UNCALLED = "no other Service needs it"
 
 
 def roles_of(setup: Setup) -> dict[str, Role]:
     """Returns the role of each Service that was asked: the entrances first, and the minor ones last."""
     services = [setup.application.services[ref] for ref in setup.questions]
     roles = {service.name: _as_caller(setup, service) for service in services}
-    ways_in = _ways_in(setup, services)
+    ways_in = {service.name: setup.entrances[service.ref] for service in services if service.ref in setup.entrances}
     minor = _minor_among(setup, services)
     if not ways_in:
         needed = {name for caller in roles.keys() - minor for name in roles[caller].needs}
@@ -36,33 +35,12 @@ def roles_of(setup: Setup) -> dict[str, Role]:
 
 
 def _minor_among(setup: Setup, services: Sequence[Service]) -> set[str]:
-    """Returns the Services of monitoring and of vendored controllers, unless these are the application itself."""
-    for_metrics = {service.name for service in services if _serves_metrics(service)}
-    minor = for_metrics | {service.name for service in services if leads_to_monitoring(setup.application, service)}
-    minor |= {service.name for service in services if not setup.vendored.isdisjoint(service.workloads)}
-    return minor if len(minor) < len(services) else for_metrics
-
-
-def _serves_metrics(service: Service) -> bool:
-    return service.ref.name.endswith(("metrics", "exporter")) or all(map(is_for_metrics, service.ports))
-
-
-def _ways_in(setup: Setup, services: Sequence[Service]) -> dict[str, str]:
-    application = setup.application
-    routes = [*other_ways_in(application), *((route.service, route.owner) for route in routes_of(application))]
-    routed = {service: application.title_of(owner) for service, owner in routes}
-    found = {}
-    for service in services:
-        stated = setup.options.stated(service.ref).is_entrance
-        if stated is False:
-            continue
-        if service.ref in routed:
-            found[service.name] = f"{routed[service.ref]} leads to it"
-        elif service.spec["type"] in ("LoadBalancer", "NodePort") and not _serves_metrics(service):
-            found[service.name] = f"it has the type {service.spec['type']}"
-        elif stated:
-            found[service.name] = STATED
-    return found
+    """Returns the Services of monitoring and of vendored controllers. Monitoring alone is the application itself."""
+    for_metrics = {service.name for service in services if service.serves_metrics}
+    monitoring = {service.name for service in services if leads_to_monitoring(setup.application, service)}
+    vendored = {service.name for service in services if not setup.vendored.isdisjoint(service.workloads)}
+    minor = for_metrics | monitoring | vendored
+    return minor if len(minor) < len(services) else for_metrics | vendored
 
 
 def _as_caller(setup: Setup, service: Service) -> Role:
@@ -93,7 +71,7 @@ def _as_caller(setup: Setup, service: Service) -> Role:
 def _in_front_of(setup: Setup, workloads: set[Ref]) -> tuple[str, ...]:
     """Returns one Service for each of these workloads that has any, and not that of its metrics if it has another."""
     fronts = filter(None, map(setup.asked_services, sorted(workloads)))
-    return tuple(dict.fromkeys(min(own, key=_serves_metrics).name for own in fronts))
+    return tuple(dict.fromkeys(min(own, key=lambda service: service.serves_metrics).name for own in fronts))
 
 
 def threats_to(

@@ -5,12 +5,15 @@ from dataclasses import replace
 import pytest
 
 from cluster._survive.application.model import Application
-from cluster._survive.application.options import Judge, Options
+from cluster._survive.application.options import Judge, Options, Stated
 from cluster._survive.application.placement import HOSTNAME
-from cluster._survive.application.vendoring import vendored_in
+from cluster._survive.application.request_kinds import Question
+from cluster._survive.application.setup import Setup
+from cluster._survive.application.staging import Stage
 from cluster._survive.causes.kinds import mistakes_in
 from cluster._survive.causes.kinds.kind import Reading
 from cluster._survive.command.study import study
+from cluster._survive.report.entrances import roles_of
 from cluster._survive.trials.observation import JUDGE, Ruling
 from tests.cluster.survive.applications import (
     CAREFUL,
@@ -218,6 +221,7 @@ def controller(image="quay.io/jetstack/certs:1", **of_service):
 
 
 OWN = [deployment(container=HASTY), service()]
+TO_CERTS = {"defaultBackend": {"service": {"name": "certs", "port": {"number": 80}}}}
 
 
 @pytest.mark.parametrize(
@@ -229,12 +233,24 @@ OWN = [deployment(container=HASTY), service()]
         (controller() + OWN, "shop/templates/a.yaml", False),
         (controller("example/certs") + OWN, "shop/install.yaml:3", False),
         (controller(type="LoadBalancer") + OWN, "shop/install.yaml:3", False),
+        (
+            [*controller(), *OWN, obj("networking.k8s.io/v1", "Ingress", "a", spec=TO_CERTS)],
+            "shop/vendor/a.yaml:3",
+            False,
+        ),
         (controller(), "shop/install.yaml:3", False),
     ],
 )
 def test_only_a_copied_controller_beside_an_application_is_vendored(objects, place, is_vendored):
     app = Application(replace(each, source="shop", place_of=lambda _: place) for each in manifests(*objects))
-    assert [ref.name for ref in vendored_in(app)] == (["certs"] if is_vendored else [])
+    assert [ref.name for ref in Setup(app, Stage(6, ()), Options()).vendored] == (["certs"] if is_vendored else [])
+
+
+@pytest.mark.parametrize("stated", [{}, {"certs": Stated(is_entrance=True)}])
+def test_a_controller_is_either_an_entrance_or_vendored(stated):
+    app = application(*controller(), deployment("boards", container={"image": "grafana/grafana"}), service("boards"))
+    setup = Setup(app, Stage(6, ()), Options(services=stated), dict.fromkeys(app.services, Question("tcp", 80)))
+    assert (bool(roles_of(setup)["certs"].entrance), bool(setup.vendored)) == (bool(stated), not stated)
 
 
 @pytest.mark.slow
