@@ -1,5 +1,6 @@
 """Applications for the tests of `survive`, and a bench that simulates their trials in this process."""
 
+import re
 from pathlib import Path
 
 from cluster._experiments.checkers.registry import CHECKS, evaluate
@@ -11,6 +12,7 @@ from cluster._survive.application.model import Application, Manifest
 from cluster._survive.application.options import Options
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.command.study import study
+from cluster._survive.report.sentences.verdict import headline
 from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.observation import observe
 
@@ -117,7 +119,29 @@ class SimulatedBench:
 
 
 def survive(app, folder, *faults, **options):
-    return study(app, Options(faults=faults, **options), SimulatedBench(folder))
+    survival = study(app, Options(faults=faults, **options), SimulatedBench(folder))
+    assert_headline_agrees_with_table(survival)
+    return survival
+
+
+def assert_headline_agrees_with_table(survival):
+    cells = [(name, cell) for row in survival.table.values() for name, cell in row.items()]
+    down, degraded = ({name for name, cell in cells if cell.outcome == each} for each in ("down", "degraded"))
+    entrances = {name for name, role in survival.roles.items() if role.entrance}
+    shown = {"went down": down, "can still go down": down, "lost requests": degraded}
+    denied = {
+        "No entrance was harmed": entrances & (down | degraded),
+        "No entrance went down": entrances & down,
+        "No Service went down": down,
+        "No request failed": down | degraded,
+    }
+    text = headline(survival)
+    for clause in re.split(r"\. |, but ", text):
+        for predicate in filter(clause.__contains__, shown):
+            assert survival.services.keys() & re.split(",? ", clause.partition(predicate)[0]) <= shown[predicate], text
+        assert not denied.get(clause.partition(" under ")[0]), text
+    assert bool(down) is ("went down under" in text), text
+    assert not entrances & {name for each in survival.findings if each.is_vendored for name in each.services}
 
 
 def verdict_of(file):

@@ -4,6 +4,7 @@ import base64
 import random
 import re
 from dataclasses import replace
+from itertools import combinations
 
 import pytest
 
@@ -16,7 +17,7 @@ from cluster._survive.report.sentences.verdict import headline
 from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
-from tests.cluster.survive.applications import deployment, obj, service
+from tests.cluster.survive.applications import assert_headline_agrees_with_table, deployment, obj, service
 from tests.cluster.survive.test_gate import BLIP, BLOCKS, HASTY_WEB, LONE_DB, answer, down, roles, wired
 
 LOST_NODE = ("node-timeout", "web", "power", Harm("degraded", 200, 0.5, 55.0))
@@ -70,7 +71,7 @@ def test_the_counts_of_the_verdict_are_those_of_the_list_in_every_format(sample,
     [
         ([LONE_DB], (), "No entrance was harmed, but db went down under 1 of the 12 faults tried. No flaw", 1),
         ([LONE_DB, HASTY_WEB], (), "No entrance went down, but db went down", 1),
-        ([LONE_DB], ("db",), "web went down under 1 of the 12 faults tried, because db did*.", 1),
+        ([LONE_DB], ("db",), "db went down under 1 of the 12 faults tried. No flaw", 1),
         ([("recreate", "db", "rollout", BLIP)], ("db",), "No Service went down, but db lost requests", 0),
         ([("attached-volume", "web", "rollout", Harm(blocks="rollout"))], (), "A rollout of web never ends.", 0),
     ],
@@ -79,6 +80,12 @@ def test_the_headline_says_what_the_entrances_lose(found, needs, said, status):
     survival = answer(*found, **wired(web=needs))
     assert said in headline(survival)
     assert survival.status == status
+
+
+@pytest.mark.parametrize("harm", [BLIP, BLOCKS, down(60)])
+@pytest.mark.parametrize("harmed", [names for size in range(4) for names in combinations(SHOP["services"], size)])
+def test_the_headline_agrees_with_the_table_whichever_services_are_harmed(harmed, harm):
+    assert_headline_agrees_with_table(answer(*(("one-replica", name, "drain", harm) for name in harmed), **SHOP))
 
 
 def test_an_entrance_with_an_unknown_cell_is_not_called_unharmed():
@@ -147,4 +154,5 @@ def test_all_that_an_entrance_goes_down_with_shares_a_sentence_whatever_the_caus
     web = deployment(container={"envFrom": [{"secretRef": {"name": "env"}}]})
     found = roles(web, service(), secret, *program("db", "pgvector"), *program("cache"))
     survival = answer(LONE_DB, ("no-liveness-probe", "cache", "hang", down(60)), services=found, roles=found)
-    assert report_of(survival).entrances == ["The entrance web needs db and cache, and goes down with any of them*."]
+    said = "The entrance web needs db and cache, so requests can fail there while any of them is down*."
+    assert report_of(survival).entrances == [said]

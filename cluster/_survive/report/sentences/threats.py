@@ -9,16 +9,14 @@ from cluster._survive.report.result import Survival, Threat
 
 
 def entrance_lines(survival: Survival) -> Iterator[str]:
-    """Yields what the table does not show: the other Services with which each entrance goes down."""
+    """Yields what the table does not show: the other Services whose outages can reach each entrance."""
     indirect = grouped((threat for threat in survival.threats if threat.chain[1:]), lambda threat: threat.chain[0])
     needs = {name: tuple(distinct(threat.chain[-1] for threat in threats)) for name, threats in indirect.items()}
     mark = MARK if survival.world == "sim" else ""
     for needed, names in grouped(needs, needs.__getitem__).items():
         which = "it" if len(needed) == 1 else "any of them"
-        if len(names) == 1:
-            yield f"The entrance {names[0]} needs {listed(needed)}, and goes down with {which}{mark}."
-        else:
-            yield f"The entrances {listed(names)} need {listed(needed)}, and go down with {which}{mark}."
+        subject = f"entrance {names[0]} needs" if len(names) == 1 else f"entrances {listed(names)} need"
+        yield f"The {subject} {listed(needed)}, so requests can fail there while {which} is down{mark}."
     yield from _of_the_spared(survival)
 
 

@@ -6,8 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from cluster._experiments.checkers.numbers import counted
 from cluster._survive.causes.kinds.kind import Category
 from cluster._survive.phrases import distinct, listed
-from cluster._survive.report.entrances import chains_from, reach_of
-from cluster._survive.report.harm_text import MARK
+from cluster._survive.report.entrances import reach_of
 from cluster._survive.report.ranking import items_of
 from cluster._survive.report.result import Survival
 from cluster._survive.report.sentences.caveats import when
@@ -93,14 +92,10 @@ def _named(survival: Survival, names: Sequence[str]) -> str:
 
 
 def _harm_sentence(survival: Survival) -> str:
-    """Says what the entrances have lost, and what else went down only if they did not."""
+    """Says what the table shows of the entrances, and what else went down only if they did not."""
     down, degraded = _with_outcome(survival, "down"), _with_outcome(survival, "degraded")
     if entrances := _entrances(survival, down):
         return f"{listed(entrances)} {_suffered(survival, entrances, 'down')}."
-    if threats := [threat for threat in survival.threats if threat.chain[-1] in down]:
-        needed, entrances = (distinct(threat.chain[end] for threat in threats) for end in (-1, 0))
-        others = needed[0] if len(needed) == 1 else f"{len(needed)} needed Services"
-        return f"{listed(entrances)} {_suffered(survival, needed, 'down')}, because {others} did{MARK}."
     if not down and not degraded:
         return f"No request failed {_under(survival, 'any')}." if survival.is_known() else _doubt(survival)
     names, outcome = (down, "down") if down else (degraded, "degraded")
@@ -139,16 +134,9 @@ def _causes_sentences(survival: Survival) -> Iterator[str]:
         yield _found_sentence(listed(counts), len(items), helped)
     elif survival.is_known() and not survival.missing:
         yield "No flaw was found in your own workloads." if survival.flaws else "No flaw was found."
-    if helped and (left_down := _entrances_left_down(survival)):
-        can = "can still" if survival.outcome == "down" else "can"
+    if helped and (left_down := _entrances(survival, survival.left_down)):
+        can = "can still" if set(left_down) <= set(_with_outcome(survival, "down")) else "can"
         yield f"With all patches, {listed(left_down)} {can} go down."
-
-
-def _entrances_left_down(survival: Survival) -> list[str]:
-    if survival.world != "sim":
-        return _entrances(survival, survival.left_down)
-    entrances = _entrances(survival, survival.roles)
-    return [name for name in entrances if chains_from(name, survival.roles).keys() & survival.left_down]
 
 
 def _found_sentence(counts: str, total: int, helped: int) -> str:
