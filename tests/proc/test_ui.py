@@ -322,7 +322,10 @@ def test_survive_is_stopped_with_nothing_left_in_force(tab, ui):
 
 
 @pytest.mark.soak
-def test_survive_ends_with_a_table_and_a_patch_that_was_tried_elsewhere(tab, ui):
+def test_survive_ends_with_a_table_and_a_patch_that_was_tried_elsewhere(tab, ui, request):
+    settings = ui.shell.folder / "survive.yaml"
+    settings.write_text("survive: 1\nworkloads: {lone: {secondReplica: true}}\n")
+    request.addfinalizer(settings.unlink)
     with one_replica(ui):
         start_survive(tab, "delete")
         tab.sees("#runs .card .text", "a pod of lone is deleted: lone ")

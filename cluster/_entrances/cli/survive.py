@@ -73,6 +73,12 @@ from cluster._survive.trials.faults import FAULTS
     multiple=True,
     help="Time that simulated programs need to start: 20s, or NAME=20s for one workload; repeatable.  [default: 3s]",
 )
+@click.option(
+    "--second-replica",
+    "second_replicas",
+    multiple=True,
+    help="This workload may run twice, so try a patch with a second replica; repeatable.",
+)
 @click.option("--config", default="", help=f"File with your settings, or none.  [default: {NAME} beside or above PATH]")
 @click.option("--init", is_flag=True, help=f"Also write a first {NAME} into the current folder, from what was assumed.")
 @click.option("--schema", is_flag=True, help=f"Print the JSON schema of {NAME}, and do nothing else.")

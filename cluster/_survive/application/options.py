@@ -64,7 +64,9 @@ class Options:
     and under `ALL_PROGRAMS` for all others. Built-in programs run in the place of the images `imitated`.
 
     `services` has what was stated of Services, by the names that the user gave them. `outside` has the HOST:PORT of
-    each dependency outside of the cluster. `places` says where a file has stated a name that must exist."""
+    each dependency outside of the cluster. `places` says where a file has stated a name that must exist.
+
+    `second_replicas` names the workloads that may be patched to run twice."""
 
     world: str = "sim"
     within: float = 10.0
@@ -87,6 +89,7 @@ class Options:
     accepted: tuple[Accepted, ...] = ()
     fail_on: str = ""
     places: Mapping[str, str] = field(default_factory=dict)
+    second_replicas: tuple[str, ...] = ()
 
     def stated(self, service: Ref) -> Stated:
         return next((self.services[name] for name in names_of(service) if name in self.services), Stated())
@@ -98,6 +101,9 @@ class Options:
         """Returns the most exact entry that accepts the finding with these spellings."""
         fitting = (each for each in self.accepted if each.finding in spellings)
         return max(fitting, key=lambda each: len(each.finding), default=None)
+
+    def wants_second_replica(self, workload: Ref) -> bool:
+        return any(name in self.second_replicas for name in names_of(workload))
 
     def stated_start(self, workload: Ref) -> float | None:
         for name in (*names_of(workload), ALL_PROGRAMS):
@@ -116,9 +122,11 @@ class Options:
     def check_names(self, application: Application) -> None:
         """Raises UsageError for a workload or a Service that does not exist."""
         known = {name for ref in application.workloads for name in names_of(ref)}
-        for name in sorted(self.start_times.keys() - known - {ALL_PROGRAMS}):
+        named = {name: "--start-time" for name in self.start_times if name != ALL_PROGRAMS}
+        named |= dict.fromkeys(self.second_replicas, "--second-replica")
+        for name in sorted(named.keys() - known):
             remedy = f"one of {', '.join(map(application.name_of, application.workloads))}"
-            raise UsageError(f"there is no workload {name}", place=self.places.get(name, "--start-time"), remedy=remedy)
+            raise UsageError(f"there is no workload {name}", place=self.places.get(name, named[name]), remedy=remedy)
         known = {name for ref in application.services for name in names_of(ref)}
         for key, stated in self.services.items():
             for name in (key, *(stated.needs or ())):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import partial
@@ -15,6 +16,7 @@ from cluster._survive.application.setup import Setup
 from cluster._survive.causes.exploration import scenario_file
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Account, Cause, Mend
+from cluster._survive.causes.kinds.replicas import OneReplica, SingleInstance
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.causes.outcomes import Outcome
 from cluster._survive.trials import grounds, scenarios
@@ -40,9 +42,14 @@ class Identity(NamedTuple):
         return cls(*("/".join(filter(None, (cause, *names, detail))) for names in (short, full)))
 
     @property
+    def names(self) -> set[str]:
+        """Its two IDs, and those from releases that took a pod for a singleton by its name or its settings."""
+        return {*self, *(re.sub(f"^{OneReplica.key}/", f"{SingleInstance.key}/", id) for id in self)}
+
+    @property
     def spellings(self) -> set[str]:
         """All that an accepted risk can say to mean this finding. The cause alone means it in every workload."""
-        return {beginning for id in self for beginning in accumulate(id.split("/"), "{}/{}".format)}
+        return self.names.union(*(accumulate(id.split("/"), "{}/{}".format) for id in self))
 
 
 @dataclass(frozen=True, slots=True)

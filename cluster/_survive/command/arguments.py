@@ -63,6 +63,7 @@ class Arguments:
     out: Path | None
     apps: Sequence[str]
     exclude: Sequence[str | os.PathLike[str]]
+    second_replicas: Sequence[str]
 
     def check(self) -> None:
         for name in (each.name for each in fields(self) if str(each.type).startswith("Sequence")):
@@ -141,6 +142,7 @@ class Arguments:
             accepted=stated.accepted,
             fail_on=self.fail_on or given.get("failOn", ""),
             places=stated.places,
+            second_replicas=(*stated.second_replicas, *self.second_replicas),
         )
 
     def write_first_settings(self, survival: Survival, application: Application, output: OutputFilter) -> None:
@@ -181,6 +183,9 @@ class Arguments:
 
     def _as_fields(self, public: Mapping[str, list[str]]) -> dict[str, Any]:
         times = {name: format_duration(seconds) for name, seconds in _start_times(self.start_times).items()}
+        workloads: dict[str, dict[str, Any]] = {name: {"startTime": time} for name, time in times.items() if name}
+        for name in self.second_replicas:
+            workloads.setdefault(name, {})["secondReplica"] = True
         found = {
             "paths": [path for path in self.paths if path != "-"],
             "apps": list(self.apps),
@@ -201,8 +206,8 @@ class Arguments:
             "urls": public["--url"],
             "outside": list(self.outside),
             "judge": _given({"command": public.get("--judge")}),
-            "startTime": times.pop("", None),
-            "workloads": {name: {"startTime": time} for name, time in times.items()},
+            "startTime": times.get(""),
+            "workloads": workloads,
             "cluster": _given({"zones": self.zones, "nodes": self.nodes, "podNetwork": self.pod_network}),
         }
         return _given(found)

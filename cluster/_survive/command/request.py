@@ -81,6 +81,7 @@ def survive(
     init: bool = False,
     apps: Sequence[str] = (),
     exclude: Sequence[PathLike] = (),
+    second_replicas: Sequence[str] = (),
 ) -> Survival:
     """Puts an application through what production will do to it, as `capstan survive` does (docs/reference/survive.md).
 
@@ -120,6 +121,7 @@ def survive(
         dask=dask,
         apps=apps,
         exclude=exclude,
+        second_replicas=second_replicas,
         config=os.fspath(config),
         baseline=os.fspath(baseline) if baseline else "",
         init=init,

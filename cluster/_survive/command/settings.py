@@ -81,7 +81,10 @@ CLUSTER = {
     "nodes": FieldSpec("integer", "as --nodes", least=1, most=MOST_NODES),
     "podNetwork": FieldSpec("word", "as --pod-network", choices=(LOOPBACK, PRIVATE)),
 }
-WORKLOAD = {"startTime": _start("the time that its simulated programs need to start")}
+WORKLOAD = {
+    "startTime": _start("the time that its simulated programs need to start"),
+    "secondReplica": FieldSpec("flag", "it may run twice, as --second-replica"),
+}
 SERVICE = {
     "entrance": FieldSpec("flag", "whether your users come in here"),
     "needs": FieldSpec("words", "the Services that it cannot answer without; real containers show them"),
@@ -112,7 +115,7 @@ _EXAMPLES = {"a mapping": "write lines such as `name: value` below it", "a list"
 @dataclass(frozen=True, slots=True)
 class Settings:
     """What the file `place` states. `given` has its plain fields and those of its cluster, and `places` the place of
-    each of its `start_times`. `variables` has the values of headers that the file holds itself, and that must reach
+    each of its workloads. `variables` has the values of headers that the file holds itself, and that must reach
     the runs without being written anywhere."""
 
     place: str = ""
@@ -124,6 +127,7 @@ class Settings:
     judge: Judge | None = None
     accepted: tuple[Accepted, ...] = ()
     variables: Mapping[str, str] = field(default_factory=dict, repr=False)
+    second_replicas: tuple[str, ...] = ()
 
 
 def read(text: str, file: Path) -> Settings:
@@ -167,18 +171,19 @@ class _Reader:
             except UsageError as error:
                 self.context.problems.add_error(parts["outside"], error)
         workloads, services = self._named(parts.get("workloads")), self._named(parts.get("services"))
-        starts = {name: self._fields(WORKLOAD, part) for name, part in workloads.items()}
+        of_workloads = {name: self._fields(WORKLOAD, part) for name, part in workloads.items()}
         fields = {name: self._fields(SERVICE, part, "request") for name, part in services.items()}
         return Settings(
             str(self._file),
             given,
-            {name: own["startTime"] for name, own in {"": given, **starts}.items() if "startTime" in own},
+            {name: own["startTime"] for name, own in {"": given, **of_workloads}.items() if "startTime" in own},
             {name: part.place for name, part in workloads.items()},
             {name: self._service(name, part, fields[name]) for name, part in services.items()},
             tuple(name for name, own in fields.items() if own.get("skip")),
             self._judge(parts.get("judge")),
             tuple(filter(None, map(self._accepted, self._listed(parts.get("accepted"))))),
             self._variables,
+            tuple(name for name, own in of_workloads.items() if own.get("secondReplica")),
         )
 
     def _path_or_name(self, entry: str) -> str:

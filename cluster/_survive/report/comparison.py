@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from cluster._survive.application.routes import STATED
+from cluster._survive.causes.evidence import Identity
 from cluster._survive.causes.kinds import CAUSES, NEWER
 from cluster._survive.causes.kinds.budgets import BlockingBudget, BudgetCannotCount, NoDisruptionBudget
 from cluster._survive.causes.kinds.wiring import ServiceIsGone
@@ -216,7 +217,7 @@ class Comparison:
 def _is_same(old: Earlier, finding: Finding) -> bool:
     if not old.full_id:
         return old.id in finding.spellings
-    return old.full_id == finding.full_id or old.id == finding.id
+    return not Identity(finding.id, finding.full_id).names.isdisjoint((old.id, old.full_id))
 
 
 def _subject(finding: Finding | Earlier) -> str:

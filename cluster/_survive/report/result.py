@@ -65,7 +65,7 @@ class Finding:
 
     @property
     def is_alone_on_purpose(self) -> bool:
-        return self.cause == SingleInstance.key
+        return self.cause == SingleInstance.key and not self.patch
 
     @property
     def is_hidden(self) -> bool:

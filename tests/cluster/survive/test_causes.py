@@ -32,7 +32,7 @@ from tests.cluster.survive.applications import (
     service,
     survive,
 )
-from tests.cluster.survive.test_mends import hook, mend
+from tests.cluster.survive.test_mends import hook
 
 SCRATCH = {"volumes": [{"name": "data", "emptyDir": {}}]}
 EAGER = {"rollingUpdate": {"maxUnavailable": 1, "maxSurge": 1}}
@@ -187,27 +187,6 @@ def test_the_program_behind_a_proxy_must_wait_too(option, of_program, causes):
     program = {"name": "program", "image": "example/program", "ports": [{"containerPort": 9000}], **of_program}
     web["spec"]["template"]["spec"]["containers"].append(program)
     assert read(web) == causes
-
-
-LOCAL = ["ACTIVE_STORAGE_SERVICE=local", "SESSION_DRIVER=file", "storage:\n  type: 'disk'", "--data-dir=/srv"]
-SHARED = [
-    "ACTIVE_STORAGE_SERVICE=s3",
-    "DATABASE=localhost",
-    "LOG_DRIVER=file",
-    "UPLOAD_DIR=/tmp/a",
-    "CACHE_STORE=memory",
-]
-
-
-@pytest.mark.parametrize("setting", LOCAL + SHARED)
-def test_a_setting_for_local_state_gets_no_second_replica(setting):
-    assert bool(mend("one-replica", alone({"args": [setting]})).patches) is (setting in SHARED)
-
-
-def test_neither_a_folder_for_data_nor_a_relay_of_calls_gets_a_second_replica():
-    assert not mend("one-replica", alone(MOUNTING, pod=SCRATCH)).patches
-    ports = {"name": "http", "port": 80}, {"name": "rtc-udp", "port": 7882, "protocol": "UDP"}
-    assert not mend("one-replica", alone(), service("web", *ports)).patches
 
 
 def controller(image="quay.io/jetstack/certs:1", **of_service):

@@ -94,7 +94,7 @@ def test_the_manual_names_every_fault_and_cause():
 
 def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_any_harm():
     write("app.yaml", deployment(replicas=1, container={"image": "example.test/shop:1"}), service())
-    survival = capstan.survive("app.yaml", faults=["delete"], strict=True, jobs=1)
+    survival = capstan.survive("app.yaml", faults=["delete"], strict=True, jobs=1, second_replicas=["web"])
     assert (survival.world, survival.outcome, survival.status, bool(survival)) == ("sim", "degraded", 1, False)
     assert survival.assumed
     assert "namespace" not in (survival.folder / survival.flaws[0].patch).read_text()

@@ -393,7 +393,9 @@ def test_a_study_proves_what_a_chart_takes_of_its_patches(tmp_path):
     sources = Sources(["shop"])
     application = take_in(sources.read())[0]
     editor = Editor(sources, application)
-    survival = study(application, Options(faults=("delete",)), SimulatedBench(tmp_path), editor=editor)
+    survival = study(
+        application, Options(faults=("delete",), second_replicas=("web",)), SimulatedBench(tmp_path), editor=editor
+    )
     assert sorted(survival.diff.included) == ["no-graceful-shutdown/web", "one-replica/web"]
     assert not survival.diff.has_runs_of_its_own  # it renders to the very objects that were proved
     (finding,) = (each for each in survival.findings if each.id == "one-replica/web")

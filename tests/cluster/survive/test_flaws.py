@@ -37,7 +37,8 @@ def test_there_are_twelve_flaws():
 @pytest.mark.parametrize("fault", SHOWN_BY)
 def test_a_fault_shows_its_flaws_and_their_patches_help(fault, tmp_path):
     names = SHOWN_BY[fault]
-    survival = survive(shipped(*names), tmp_path, fault)
+    app = shipped(*names)
+    survival = survive(app, tmp_path, fault, second_replicas=tuple(ref.name for ref in app.workloads))
     assert flaws_by_namespace(survival) == {name: {name} for name in names}
     for finding in survival.flaws:
         assert f"{finding.cause}/flawed.yaml:" in finding.place
@@ -60,7 +61,9 @@ def test_all_faults_show_one_flaw_and_none_in_the_twin(name, tmp_path):
 
 @pytest.mark.costly
 def test_a_lost_node_takes_one_replica_down_for_six_minutes(seed, tmp_path):
-    survival = survive(application(deployment(replicas=1), service()), tmp_path, "power", seed=seed)
+    survival = survive(
+        application(deployment(replicas=1), service()), tmp_path, "power", seed=seed, second_replicas=("web",)
+    )
     assert (survival.outcome, survival.status) == ("down", 1)
     assert 355 <= survival.table["power"]["web"].harm.silence <= 370
     finding, of_its_successor = survival.flaws
@@ -86,7 +89,12 @@ def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
     """The second replica is tied to the same node, and for that there is no patch."""
     mounting = CAREFUL | {"volumeMounts": [{"name": "keys", "mountPath": "/keys", "readOnly": True}]}
     pod = {"nodeSelector": {"kubernetes.io/hostname": "a"}, "volumes": [{"name": "keys", "hostPath": {"path": "/k"}}]}
-    survival = survive(application(deployment(replicas=1, container=mounting, pod=pod), service()), tmp_path, "drain")
+    survival = survive(
+        application(deployment(replicas=1, container=mounting, pod=pod), service()),
+        tmp_path,
+        "drain",
+        second_replicas=("web",),
+    )
     assert proofs(survival) == {"one-replica": False, "one-node": None}
     assert "patch helped" not in headline(survival)
 

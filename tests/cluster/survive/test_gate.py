@@ -127,6 +127,15 @@ def test_an_accepted_risk_hides_no_other_finding_and_no_longer_outage():
     assert answer(("single-instance", "db", "power", down(500)), accepted=accepted).status == 1
 
 
+def test_a_pod_that_was_taken_for_a_singleton_stays_known_and_accepted_under_that_id():
+    formerly, now = (("single-instance", "web", "power", down(360)), ("one-replica", "web", "power", down(360)))
+    assert standings(answer(now, before=answer(formerly))) == ({"one-replica/web": "known"}, 0)
+    statuses = [
+        answer(now, accepted=(Accepted(id, "a", ""),)).status for id in ("single-instance/web", "single-instance")
+    ]
+    assert statuses == [0, 1], "the whole cause would accept every workload that shrinks to one pod"
+
+
 def test_an_accepted_risk_that_has_gone_is_named_with_its_place_and_fails_nothing():
     survival = answer(HASTY_WEB, accepted=(Accepted("no-graceful-shutdown/wbe", "soon", "survive.yaml:4"),))
     (warning,) = report_of(survival).warnings
@@ -342,7 +351,7 @@ survive: 1
 paths: [k8s]
 cluster: {zones: 2}
 startTime: 20s
-workloads: {api: {startTime: 1m}}
+workloads: {api: {startTime: 1m, secondReplica: true}, db: {secondReplica: false}}
 services:
   web:
     entrance: true
@@ -360,6 +369,7 @@ def test_the_file_fits_its_schema_and_its_token_leaves_the_request():
     read = settings.read(WHOLE, Path("shop/survive.yaml"))
     assert (read.given["paths"], read.given["zones"], read.start_times) == (("shop/k8s",), 2, {"": 20, "api": 60})
     assert (read.skipped, read.judge.within, read.accepted[0].up_to) == (("stats",), 180, 420)
+    assert read.second_replicas == ("api",)
     request = read.services["web"].request
     assert request["secretHeaders"] == {"Authorization": "${SURVIVE_WEB_AUTHORIZATION}", "X-Key": "${KEY}"}
     assert (request["headers"], read.variables) == (

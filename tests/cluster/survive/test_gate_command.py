@@ -44,3 +44,11 @@ def test_a_changed_workload_is_simulated_again_and_its_new_outage_fails(capsys):
     capsys.readouterr()
     assert survive("second", "--baseline", "first/survive.json")[0] == 1
     assert "\n1. New flaw: Deployment web has one replica." in capsys.readouterr().out
+
+
+def test_a_second_replica_enters_the_diff_only_on_request_and_the_first_settings_keep_that(capsys):
+    assert survive("plain")[1]["diff"] is None
+    assert "one-replica/web" in survive("asked", "--second-replica", "web", "--init")[1]["diff"]["included"]
+    assert "one-replica/web" in survive("stated")[1]["diff"]["included"]
+    assert main(["survive", "app.yaml", "--second-replica", "wbe"]) == 2
+    assert "--second-replica: there is no workload wbe" in capsys.readouterr().err

@@ -43,6 +43,7 @@ def web(replicas=2, container=CAREFUL, pod=(), *, beside=(), **spec):
 
 PATCHES = {
     "one-replica": ("delete", web(1, HASTY)),
+    "single-instance": ("delete", web(1, HASTY, strategy=RECREATE)),
     "one-node": ("power", web(pod={"nodeSelector": {HOSTNAME: "a"}})),
     "one-zone": ("zone", web(pod={"nodeSelector": {ZONE: "a"}})),
     "attached-volume": ("rollout", web(1, MOUNTING, WITH_CLAIM, beside=[claim()])),
@@ -62,7 +63,7 @@ PATCHES = {
 ON_CONTAINERS = {"liveness-asks-dependency": "away", "sidecar-ends-first": "delete"}
 """tests/proc/test_survive.py tries these."""
 ONLY_ADVICE = (
-    *("single-instance", "no-controller", "pinned-volume", "no-liveness-probe", "long-grace-period"),
+    *("no-controller", "pinned-volume", "no-liveness-probe", "long-grace-period"),
     *("local-traffic-policy", "slow-liveness-probe", "long-initial-delay", "long-toleration", "no-room-for-surge"),
 )
 
@@ -101,7 +102,7 @@ def test_every_kind_with_a_mend_of_its_own_has_a_case():
 @pytest.mark.soak(kind=[kind for kind in PATCHES if kind not in ("one-replica", "attached-volume", "blocking-budget")])
 @pytest.mark.parametrize("kind", PATCHES)
 def test_our_diff_passes_and_taking_it_back_fails(kind):
-    after = assert_diff_passes_and_its_reverse_fails(kind, *PATCHES[kind])
+    after = assert_diff_passes_and_its_reverse_fails(kind, *PATCHES[kind], second_replicas=["web"])
     costs = [text.rpartition(". ")[2] for text in report_of(after).warnings]
     assert costs == ["That is the cost of a rollout that ends."] * (kind == "attached-volume")
     assert after.gate.mended

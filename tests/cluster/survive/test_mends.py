@@ -42,8 +42,10 @@ MYSQL = {"image": "mysql:8"}
 
 
 def subject(*objects, calls=(), **options):
+    """The user has asked for a second replica of every workload, unless the options say otherwise."""
     has_service = any(each["kind"] == "Service" for each in objects)
-    app, options = application(*objects, *([] if has_service else [service()])), Options(**options)
+    app = application(*objects, *([] if has_service else [service()]))
+    options = Options(**{"second_replicas": tuple(ref.name for ref in app.workloads), **options})
     asked = dict.fromkeys(app.services, Question("http", 80, {"path": "/page"}))
     setup = Setup(app, stage_for(app, options, "a"), options, asked, dict(calls))
     return Subject(setup, next(iter(app.workloads)))
@@ -130,16 +132,13 @@ ASTRAY = {"ports": [{"containerPort": 80}], "livenessProbe": {"httpGet": {"port"
 @pytest.mark.parametrize(
     ("kind", "objects", "because"),
     [
-        ("one-replica", [deployment(replicas=1, container=MYSQL)], "it runs mysql"),
-        ("one-replica", [deployment(replicas=1, pod=WITH_CLAIM)], "it can write to the claim data"),
-        ("one-replica", [deployment(replicas=1, pod=READ_ONLY)], "may not be able to mount its claim"),
-        ("one-replica", [deployment(replicas=1, strategy=RECREATE)], "its strategy is Recreate"),
+        ("single-instance", [deployment(), autoscaler(maxReplicas=1)], "allows one replica at most"),
+        ("max-unavailable", [deployment(replicas=1, pod=READ_ONLY, strategy=EAGER)], "able to mount its claim"),
         ("one-replica", [ROLLOUT], "a Rollout is a custom resource"),
         ("one-replica", [deployment(), SCALED], "a ScaledObject is a custom resource"),
         ("recreate", [deployment(container=MYSQL, strategy=RECREATE)], "it runs mysql"),
         ("max-unavailable", [deployment(replicas=1, pod=WITH_CLAIM, strategy=EAGER)], "the claim data"),
         ("quota-blocks-surge", [deployment(replicas=1)], "no pod during a rollout"),
-        ("blocking-budget", [deployment(replicas=1, container=MYSQL), budget(minAvailable=1)], "with one pod less"),
         ("blocking-budget", [deployment(kind="StatefulSet"), budget(minAvailable=2)], "with one pod less"),
         ("blocking-budget", [deployment(), OTHER, budget(minAvailable=4)], "covers other pods too"),
         ("no-disruption-budget", [deployment(), OTHER, budget("other", app="web")], "covers other pods too"),
@@ -184,6 +183,21 @@ def test_a_mend_that_could_do_harm_is_only_advice(kind, objects, because):
 def test_a_probe_asks_for_a_page_only_if_the_users_container_has_served_it_alone(options, is_patched):
     container = mended("no-readiness-probe", deployment(), **options).workloads[WEB].containers[0]
     assert container.get("readinessProbe", {}).get("httpGet", {}).get("path") == ("/page" if is_patched else None)
+
+
+@pytest.mark.parametrize(
+    ("kind", "objects", "said"),
+    [
+        ("one-replica", [deployment(replicas=1)], "`--second-replica NAME` asks for one"),
+        ("blocking-budget", [deployment(replicas=1), budget(minAvailable=1)], "`--second-replica NAME` asks for one"),
+        ("blocking-budget", [deployment(replicas=1, container=MYSQL), budget(minAvailable=1)], "with one pod less"),
+        ("single-instance", [deployment(replicas=1, container=MYSQL)], "A second replica would hold other data"),
+    ],
+)
+def test_a_second_replica_is_advice_unless_that_workload_is_named(kind, objects, said):
+    found = mend(kind, *objects, second_replicas=("api",))
+    assert (found.patches, said in found.advice) == ((), True)
+    assert mended(kind, *objects, second_replicas=("default/web",)).workloads[WEB].replicas == 2
 
 
 def test_a_second_replica_states_its_condition_and_stays_apart_after_rollouts():
@@ -279,7 +293,7 @@ FATES = ("loses all data", "begins without the data", "stays down until the node
     ],
 )
 def test_the_advice_for_a_single_instance_says_what_becomes_of_its_data(objects, fates):
-    advice = mend("single-instance", *objects).advice
+    advice = mend("single-instance", *objects, second_replicas=()).advice
     assert [fate for fate in FATES if fate in advice] == fates
 
 

@@ -3,14 +3,11 @@
 import pytest
 
 from cluster._survive.application.statefulness import nature_of
-from tests.cluster.survive.applications import application, autoscaler, deployment, obj, service
-
-PRIVILEGED = "a privileged pod may use a device of its node"
-CONTROLLER = "it seems to be a controller without leader election"
+from tests.cluster.survive.applications import application, autoscaler, deployment, service
 
 
-def sign(workload, *others, **of_service):
-    app = application(workload, service(app=workload["metadata"]["name"], **of_service), *others)
+def sign(workload, *others):
+    app = application(workload, service(app=workload["metadata"]["name"]), *others)
     nature = nature_of(app, next(iter(app.workloads.values())))
     return nature and (nature.sign, nature.keeps_data)
 
@@ -39,14 +36,6 @@ def mounting(path, read_only=False, **source):
         (alone(container={"args": ["--store=in-memory"]}), ('its settings have the word "in-memory"', True)),
         (alone(strategy={"type": "Recreate"}), ("its strategy is Recreate", False)),
         (alone(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}), ("its maxSurge is 0", False)),
-        (alone("celery-beat"), ('its name or role has the word "beat"', False)),
-        (alone("node-exporter"), ("it seems to serve only metrics", False)),
-        (alone("dns-operator", container={"args": ["--leader-elect=false"]}), (CONTROLLER, False)),
-        (alone("dns-operator", container={"env": [{"name": "LEADER_ELECTION"}]}), (CONTROLLER, False)),
-        (alone(container={"args": ["celery", "-A", "shop", "worker", "-B"]}), ('its settings have "-B"', False)),
-        (alone(container={"env": [{"name": "RUN_CRON", "value": "1"}]}), ('its settings have "CRON"', False)),
-        (alone(container={"securityContext": {"privileged": True}}), (PRIVILEGED, False)),
-        (alone("dns-operator"), (CONTROLLER, False)),
     ],
 )
 def test_a_sign_is_seen(workload, expected):
@@ -57,15 +46,12 @@ def test_a_sign_is_seen(workload, expected):
     "workload",
     [
         alone(),
-        alone(container={"args": ["--heartbeat=5s"]}),
-        alone("cert-manager-api"),
+        alone("celery-beat"),
         alone(container={"image": "prometheus/redis-exporter"}),
         alone(container={"image": "grafana/k6"}),
         alone(container={"image": "kubernetes/prometheus-adapter"}),
-        alone("events-exporter", container={"args": ["--leader-election-namespace=default"]}),
         mounting("/tmp", emptyDir={}),
         mounting("/a", read_only=True, hostPath={"path": "/srv"}),
-        alone("dns-operator", container={"args": ["--leader-elect"]}),
         deployment(replicas=2, strategy={"type": "Recreate"}),
     ],
 )
@@ -73,14 +59,6 @@ def test_a_plain_server_shows_none(workload):
     assert sign(workload) is None
 
 
-def test_sessions_and_an_autoscaler_for_one_replica_are_signs():
-    assert sign(alone(), sessionAffinity="ClientIP") == ("the Service web keeps each client at one pod", False)
+def test_an_autoscaler_for_one_replica_is_a_sign_and_one_for_more_refutes_the_strategy():
     assert sign(alone(), autoscaler(maxReplicas=1)) == ("its autoscaler allows one replica at most", False)
-    assert sign(alone(), autoscaler(), sessionAffinity="ClientIP") is None
-
-
-def test_a_webhook_that_may_make_its_own_certificate_is_a_sign():
-    hooks = [{"name": "a.example.test", "clientConfig": {"service": {"namespace": "default", "name": "web"}}}]
-    configuration = obj("admissionregistration.k8s.io/v1", "MutatingWebhookConfiguration", "a", webhooks=hooks)
-    assert sign(alone(), configuration) == ("it answers a webhook without a shared certificate", False)
-    assert sign(mounting("/tls", secret={"secretName": "tls"}), configuration) is None
+    assert sign(alone(strategy={"type": "Recreate"}), autoscaler()) is None

@@ -149,7 +149,9 @@ def test_a_stated_start_holds_with_a_probe_too_and_is_no_assumption(tmp_path):
 
 def test_a_patch_that_makes_a_rollout_stall_is_withdrawn(tmp_path):
     app = application(deployment(replicas=1, container=HASTY), service(), quota(pods="2"))
-    harmless, finding = sorted(survive(app, tmp_path, "kill", "rollout").findings, key=lambda each: each.cause)
+    harmless, finding = sorted(
+        survive(app, tmp_path, "kill", "rollout", second_replicas=("web",)).findings, key=lambda each: each.cause
+    )
     assert (finding.cause, finding.patch, finding.proof) == ("one-replica", "", None)
     assert (harmless.cause, harmless.proof.helped) == ("no-graceful-shutdown", True)
     assert "because with it a rollout of Deployment web did not end (FailedCreate" in finding.advice
@@ -160,7 +162,7 @@ def test_a_patch_that_makes_a_rollout_stall_is_withdrawn(tmp_path):
 def test_with_all_patches_the_second_answer_has_no_patch(tmp_path):
     live = {"image": "example/web", "livenessProbe": HASTY["readinessProbe"] | {"periodSeconds": 5}}
     app, faults = application(deployment(replicas=1, container=live), service()), ("delete", "upgrade")
-    first = survive(app, tmp_path, *faults)
+    first = survive(app, tmp_path, *faults, second_replicas=("web",))
     assert {each.cause: each.proof.helped for each in first.findings} == dict.fromkeys(
         ("one-replica", "no-disruption-budget", "no-readiness-probe", "no-graceful-shutdown"), True
     )

@@ -193,7 +193,8 @@ def test_references_and_stand_ins_are_no_secrets():
 def test_a_whole_answer_and_the_report_of_its_scenario(capsys):
     write("app.yaml", APP + SECRET + "stringData: {a: canary-1}\n")
     write("survive.yaml", "survive: 1\nservices:\n  web: {request: {path: '/?token=canary-2'}}\n")
-    main(["survive", "app.yaml", "--world=sim", "--faults=delete", "--out=answer", "--details", "--jobs=1"])
+    options = "--world=sim", "--faults=delete", "--second-replica=web", "--out=answer", "--details", "--jobs=1"
+    main(["survive", "app.yaml", *options])
     assert "delete-web.yaml" in files_with_values()
     git_apply(Path("answer/mend.diff").read_text())
     assert main(["run", "answer/delete-web.yaml", "--out=again"]) == 1

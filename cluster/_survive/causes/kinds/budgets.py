@@ -9,7 +9,7 @@ from cluster._survive.application.model import BATCH_KINDS, BUDGET, Application,
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.inherent import Stalled
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
-from cluster._survive.causes.kinds.replicas import DOUBLES, SEVERAL_COPIES, second_replica, why_not_two
+from cluster._survive.causes.kinds.replicas import with_second_replica
 from cluster._survive.causes.kinds.spreading import OneNode
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.causes.kinds.volumes import is_pinned
@@ -141,19 +141,17 @@ class BlockingBudget(Kind):
         if others:
             return Mend.withheld("Keep one of them.", "only you know which one is meant")
         advice = "Allow one eviction at a time, unless a person is meant to decide when these pods move."
-        if it.nature and it.workload.replicas < _LEAST_FOR_A_QUORUM:
+        is_doubled = it.workload.replicas == 1 and it.setup.options.wants_second_replica(it.ref)
+        if it.nature and it.workload.replicas < _LEAST_FOR_A_QUORUM and not is_doubled:
             return Mend.withheld(advice, "it may not work with one pod less")
         if it.application.behind(Ref.of(budget)) != [it.ref]:
             return Mend.withheld(advice, _SHARED)
-        if it.workload.replicas > 1:
-            cost = f"During a drain, {it.workload.replicas - 1} of the {it.workload.replicas} pods carry the load."
-            condition = "Its members keep their data and go on serving while one is away." if it.nature else ""
-            return Mend(advice, (_one_at_a_time(it, budget),), condition, cost)
-        advice = "Run two replicas, and allow one eviction at a time."
-        if why := why_not_two(it):
-            return Mend.withheld(advice, why)
-        patches = (_one_at_a_time(it, budget), *second_replica(it))
-        return Mend(advice, patches, SEVERAL_COPIES, DOUBLES, guards=("rollout",), adds_pods=True)
+        if it.workload.replicas == 1:
+            advice = "Allow one eviction at a time, and run two replicas if the program can run twice."
+            return with_second_replica(it, advice, _one_at_a_time(it, budget))
+        cost = f"During a drain, {it.workload.replicas - 1} of the {it.workload.replicas} pods carry the load."
+        condition = "Its members keep their data and go on serving while one is away." if it.nature else ""
+        return Mend(advice, (_one_at_a_time(it, budget),), condition, cost)
 
 
 class BudgetCannotCount(Kind):

@@ -9,16 +9,19 @@ from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.application.disks import disks_of
 from cluster._survive.application.model import notices_hangs, scale_target
 from cluster._survive.application.placement import exclusive_keys
-from cluster._survive.application.statefulness import local_state_of, scratch_folder_of, writes_lasting_files
+from cluster._survive.application.statefulness import most_replicas, writes_lasting_files
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
 
-DOUBLES = f"It doubles the workload's resources and connections. {ROLLS_OUT}"
+_DOUBLES = f"It doubles the workload's resources and connections. {ROLLS_OUT}"
 SEVERAL_COPIES = (
     "Two copies of the program may run at once. It keeps no sessions, counters or other state in its own memory or "
     "files, and does no work that must happen only once, unless it elects a leader for that."
 )
+_TWO_APART = "If the program can run twice and keeps no data of its own, run two replicas and keep them apart."
+_ALONE = "Do not add a replica unless its manual says that several may run."
+_OWN_REPLICATION = "A second replica would hold other data. Use its own replication, if its manual describes one."
 _OF_ONE_POD = {"emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"}
 _OVERLAP = (
     "Its rolling update may run two copies for a moment. If that must never happen, use the strategy Recreate, with "
@@ -36,23 +39,25 @@ def _lost_its_only_pod(case: Case) -> bool:
     return True
 
 
-def why_not_two(it: Subject) -> str:
+def _why_not_two(it: Subject) -> str:
     """Returns why a workload gets no patch for a second replica, or ""."""
+    if not it.setup.options.wants_second_replica(it.ref):
+        return "only you know whether it may run twice; `--second-replica NAME` asks for one"
+    if most_replicas(it.application, it.workload) == 1:
+        return "its autoscaler allows one replica at most"
     if it.workload.autoscaler and (why := it.why_unpatchable(it.workload.autoscaler)):
         return why
     for obj in it.application.set_aside:
         if scale_target(obj).name == it.ref.name and namespace_of(obj) in ("", it.ref.namespace):
             return f"the {obj['kind']} {name_of(obj)} decides its replicas"
-    return it.why_not_multiply() or local_state_of(it.application, it.workload)
+    return it.why_unpatchable()
 
 
 def name_of_one_pod(it: Subject) -> str:
     """Returns the key under which earlier releases have named every loss of its only pod, or "" if it has more."""
     if it.workload.replicas > 1:
         return ""
-    if it.nature or it.workload.has_claims or scratch_folder_of(it.workload):
-        return SingleInstance.key
-    return OneReplica.key
+    return SingleInstance.key if it.nature or it.workload.has_claims else OneReplica.key
 
 
 def why_it_stops_first(case: Case) -> Literal["need", "no surge", "maxUnavailable"]:
@@ -64,15 +69,20 @@ def why_it_stops_first(case: Case) -> Literal["need", "no surge", "maxUnavailabl
         return "need"  # a second pod might never start
     if workload.surges:
         return "maxUnavailable"
-    return "no surge" if case.nature is None or case.nature.is_only_strategy else "need"
+    return "need" if case.nature and case.nature.keeps_data else "no surge"
 
 
-def second_replica(it: Subject) -> tuple[Object, ...]:
-    """Returns the patches for two replicas that stay apart. Ask `why_not_two` first."""
+def with_second_replica(it: Subject, advice: str, *other_patches: Object) -> Mend:
+    """Returns the mend with two replicas that stay apart. It is only advice unless the user has asked for them."""
+    if why := _why_not_two(it):
+        return Mend.withheld(advice, why)
     if it.workload.autoscaler is None:
-        return (it.pod_patch(it.spread(), replicas=2),)
-    scaled = it.patch({"minReplicas": 2}, it.workload.autoscaler)
-    return (scaled, it.pod_patch(it.spread())) if it.spread() else (scaled,)
+        patches = [it.pod_patch(it.spread(), replicas=2)]
+    else:
+        patches = [it.patch({"minReplicas": 2}, it.workload.autoscaler)]
+        if it.spread():
+            patches.append(it.pod_patch(it.spread()))
+    return Mend(advice, (*other_patches, *patches), SEVERAL_COPIES, _DOUBLES, guards=("rollout",), adds_pods=True)
 
 
 class OneReplica(Kind):
@@ -95,10 +105,7 @@ class OneReplica(Kind):
         return name_of_one_pod(it)
 
     def mend(self, it: Subject) -> Mend:
-        advice = "If the program can run twice, run two replicas and keep them apart."
-        if why := why_not_two(it):
-            return Mend.withheld(advice, why)
-        return Mend(advice, second_replica(it), SEVERAL_COPIES, DOUBLES, guards=("rollout",), adds_pods=True)
+        return with_second_replica(it, _TWO_APART)
 
 
 class SingleInstance(Kind):
@@ -118,7 +125,9 @@ class SingleInstance(Kind):
 
     def mend(self, it: Subject) -> Mend:
         assert it.nature is not None
-        advice = [it.nature.advice, *_fate_of_its_data(it)]
+        if it.setup.options.wants_second_replica(it.ref):
+            return with_second_replica(it, _TWO_APART)
+        advice = [_OWN_REPLICATION if it.nature.keeps_data else _ALONE, *_fate_of_its_data(it)]
         if it.ref.kind == "StatefulSet" or any(disk.is_exclusive for _, disk in disks_of(it.application, it.workload)):
             advice.append("On a lost node it stays down until the node is back, deleted or tainted out-of-service.")
         if it.ref.kind == "Deployment" and "rollingUpdate" in it.workload.strategy and it.workload.down_in_rollout:

@@ -9,7 +9,7 @@ from cluster._survive.application.placement import ZONE_KEYS
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.inherent import Stalled, Unexplained
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
-from cluster._survive.causes.kinds.replicas import SEVERAL_COPIES, SingleInstance, name_of_one_pod, why_it_stops_first
+from cluster._survive.causes.kinds.replicas import SEVERAL_COPIES, SingleInstance, why_it_stops_first
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.trials import grounds
 
@@ -66,7 +66,7 @@ class MaxUnavailable(Kind):
     def formerly(self, it: Subject) -> str:
         if it.ref.kind != "Deployment":
             return Unexplained.key
-        return SingleInstance.key if name_of_one_pod(it) == SingleInstance.key else ""
+        return SingleInstance.key if it.workload.replicas == 1 else ""
 
     def mend(self, it: Subject) -> Mend:
         if it.ref.kind != "Deployment":
@@ -76,7 +76,7 @@ class MaxUnavailable(Kind):
         return self._lowered(it, 0, "Let a rollout keep the old pod until the new one is ready.", SEVERAL_COPIES)
 
     def _lowered(self, it: Subject, most: int, advice: str, condition: str) -> Mend:
-        if why := it.why_not_multiply():
+        if why := it.why_not_surge():
             return Mend.withheld(advice, why)
         patch = it.patch({"strategy": {"rollingUpdate": {"maxUnavailable": most}}})
         return Mend(advice, (patch,), condition, "Rollouts take longer.", guards=("rollout",))

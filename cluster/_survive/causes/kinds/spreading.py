@@ -7,6 +7,7 @@ from typing import ClassVar
 
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application import placement
+from cluster._survive.application.model import field_at
 from cluster._survive.application.placement import HOSTNAME, PREFERRED, REQUIRED, REVISION, ZONE_KEYS
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
@@ -69,6 +70,8 @@ class _Together(Kind):
             return Mend.withheld(advice, why)
         if ties and it.nature:
             return Mend.withheld(advice, it.nature.sign)
+        if ties and any(field_at(each, "securityContext").get("privileged") for each in it.workload.lasting_containers):
+            return Mend.withheld(advice, "a privileged pod may use a device of its node")
         if any("hostPath" in volume for volume in it.workload.pod.get("volumes") or ()) or it.workload.has_claims:
             return Mend.withheld(advice, "its volumes may be why the pods are there")
         fields = it.spread()

@@ -58,8 +58,8 @@ class Subject:
             return "it would restart pods that may keep data"
         return self.why_unpatchable()
 
-    def why_not_multiply(self) -> str:
-        """Returns why it must not get a second replica or a surge, or ""."""
+    def why_not_surge(self) -> str:
+        """Returns why it must not have an old and a new pod at once, or ""."""
         if self.nature:
             return self.nature.sign
         if self.workload.has_claims:
