@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import Any
 
 from cluster._containers.images.catalogue import CATALOGUE
-from cluster._containers.images.entry_point import entry_point
+from cluster._containers.images.entry_point import entry_point, short_name
 from cluster._containers.simulated.commands import UNKNOWN
 from cluster._containers.simulated.syntax import NAME
 from cluster._kubernetes.api.variables import expand
@@ -102,6 +102,12 @@ def claimed_ports(container: Object) -> tuple[int, ...]:
     declared = (each.get("containerPort") for each in container.get("ports") or ())
     probed = (each.port for each in _handlers(container) if each.field.endswith("Probe") and not each.host)
     return tuple(each for each in declared if type(each) is int) or tuple(filter(None, probed))
+
+
+def claims_other_ports(container: Object) -> bool:
+    """Returns whether a container with a built-in image claims ports, and none of them is that image's."""
+    ports = claimed_ports(container)
+    return bool(ports) and CATALOGUE[short_name(container["image"])].port not in ports
 
 
 @lru_cache(maxsize=1024)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 
 from cluster._containers.images.entry_point import is_absent, may_be_own
-from cluster._containers.simulated.manifest import manifest_of
+from cluster._containers.simulated.manifest import claims_other_ports, manifest_of
 from cluster._containers.simulated.model import model_of
 from cluster._containers.simulated.request_cost import REQUEST_CPU
 from cluster._kubernetes.api import views
@@ -51,12 +51,15 @@ def _let_commands_succeed(pod: Object, find: Finder) -> None:
 
 def _hide_uncertain_images(pod: Object, find: Finder) -> None:
     """The simulator knows the ports of a built-in image, and the variables without which it ends. That is no knowledge
-    if the image may be the user's own, or gets variables that no manifest has. Under another name it just serves."""
+    if the image may be the user's own, declares other ports, or gets variables that no manifest has. Under another
+    name it just serves."""
     for container in (*pod["containers"], *(pod.get("initContainers") or ())):
         image = container["image"]
+        if is_absent(image):
+            continue
         sources = (found for source in container.get("envFrom") or () for found in references(source))
         has_unknown_variables = any(not keys_of(find(kind, name) or {}) for kind, name, _ in sources)
-        if may_be_own(image) or (has_unknown_variables and not is_absent(image)):
+        if may_be_own(image) or claims_other_ports(container) or has_unknown_variables:
             container["image"] = f"stand-in/{image.rpartition('/')[2]}"
 
 

@@ -13,7 +13,7 @@ from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.entry_point import is_absent, may_be_own, short_name
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import Registry
-from cluster._containers.simulated.manifest import claimed_ports
+from cluster._containers.simulated.manifest import claims_other_ports
 from cluster._entrances.admin.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._experiments.scenario import stated_use
 from cluster._experiments.scenario.model import WORLDS
@@ -87,9 +87,8 @@ def _only_named_alike(application: Application) -> set[str]:
     """Returns the images of other registries that have the name of a built-in one, but not its port."""
     found = set()
     for container in (each for workload in application.workloads.values() for each in workload.lasting_containers):
-        image, ports = container["image"], claimed_ports(container)
-        if may_be_own(image) and ports and CATALOGUE[short_name(image)].port not in ports:
-            found.add(image)
+        if may_be_own(container["image"]) and claims_other_ports(container):
+            found.add(container["image"])
     return found
 
 

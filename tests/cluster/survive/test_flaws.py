@@ -127,3 +127,11 @@ def test_a_sidecar_does_not_answer_in_the_place_of_the_server(tmp_path):
     (finding,) = survive(application(web, service()), tmp_path, "delete").flaws
     assert (finding.cause, finding.proof.helped) == ("no-graceful-shutdown", True)
     assert "containers[1]" in finding.field
+
+
+def test_a_server_under_a_stock_images_name_answers_at_the_port_that_it_declares(tmp_path):
+    on_port = {"ports": [{"containerPort": 3000}], "readinessProbe": {"httpGet": {"port": 3000}, "periodSeconds": 1}}
+    web = deployment(container=CAREFUL | on_port | {"image": "nginx:1.27"})
+    web["spec"]["template"]["spec"]["containers"].append({"name": "exporter", "image": "example/exporter"})
+    survival = survive(application(web, service("web", {"port": 80, "targetPort": 3000})), tmp_path, "delete")
+    assert survival.outcome == "unharmed"
