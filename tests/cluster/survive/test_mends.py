@@ -142,6 +142,7 @@ ASTRAY = {"ports": [{"containerPort": 80}], "livenessProbe": {"httpGet": {"port"
         ("blocking-budget", [deployment(kind="StatefulSet"), budget(minAvailable=2)], "with one pod less"),
         ("blocking-budget", [deployment(), OTHER, budget(minAvailable=4)], "covers other pods too"),
         ("no-disruption-budget", [deployment(), OTHER, budget("other", app="web")], "covers other pods too"),
+        ("no-disruption-budget", [deployment(), budget(app="wbe")], "which pods it is meant for"),
         ("no-disruption-budget", [deployment(), BARE], "do not tell its pods from"),
         ("one-node", [deployment(replicas=1, container=PRIVILEGED, pod={"nodeName": "a"})], "a privileged pod"),
         ("one-node", [deployment(pod={"nodeSelector": {"pool": "gpu"}}), *POOLS], "no manifest can add a node"),
@@ -231,6 +232,10 @@ def test_recreate_becomes_a_rolling_update_without_a_surge():
 def test_only_the_demand_for_the_zone_is_removed(given, left):
     pod = mended("one-zone", deployment(pod={"affinity": {"nodeAffinity": given}})).workloads[WEB].pod
     assert pod["affinity"].get("nodeAffinity") == left
+
+
+def test_the_advice_names_the_field_that_ties_the_pods_since_a_group_of_findings_does_not():
+    assert "in their nodeSelector," in mend("one-node", deployment(pod={"nodeSelector": {HOSTNAME: "a"}})).advice
 
 
 def test_a_hook_that_is_cut_short_is_kept_and_gets_its_time():

@@ -101,6 +101,9 @@ class NoDisruptionBudget(Kind):
             if it.application.behind(Ref.of(budget)) != [it.ref]:
                 return Mend.withheld(advice, _SHARED)
             return Mend(advice, (_one_at_a_time(it, budget),), cost=_SLOWER, guards=_guards(it))
+        if idle := _idle_budget(it):
+            advice = f"Correct the selector of the budget {name_of(idle)}. If it is meant for other pods, add a budget."
+            return Mend.withheld(advice, "only you know which pods it is meant for")
         selector = _own_selector(it)
         if selector is None:
             return Mend.withheld(advice, "its labels do not tell its pods from those of another workload")

@@ -13,6 +13,7 @@ from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
 from cluster._survive.causes.kinds.volumes import is_pinned
+from cluster._survive.phrases import listed
 from cluster._survive.trials import grounds
 
 
@@ -61,19 +62,16 @@ class _Together(Kind):
         if self._has_one_place(it):
             return Mend.withheld("Add a node with those labels elsewhere.", "no manifest can add a node")
         ties = _ties(it.workload.pod, self.keys)
-        advice = "Remove that, and spread the pods." if ties else "Spread the pods over nodes and zones."
+        tying = listed([field.rpartition(".")[2] for field in ties])
+        advice = (
+            f"Untie the pods in their {tying}, and spread them." if ties else "Spread the pods over nodes and zones."
+        )
         if not ties and placement.drifts_in_rollouts(it.workload):
             advice = f"Add `matchLabelKeys: [{REVISION}]` to each of its spread constraints."
             if it.has_ambiguous_spread():
                 return Mend.withheld(advice, "a patch cannot name one of two constraints with the same topologyKey")
-        if why := it.why_not_restart():
+        if why := _why_not_move(it, is_tied=bool(ties)):
             return Mend.withheld(advice, why)
-        if ties and it.nature:
-            return Mend.withheld(advice, it.nature.sign)
-        if ties and any(field_at(each, "securityContext").get("privileged") for each in it.workload.lasting_containers):
-            return Mend.withheld(advice, "a privileged pod may use a device of its node")
-        if any("hostPath" in volume for volume in it.workload.pod.get("volumes") or ()) or it.workload.has_claims:
-            return Mend.withheld(advice, "its volumes may be why the pods are there")
         fields = it.spread()
         for field, removal in ties.items():
             outer, _, inner = field.partition(".")
@@ -117,6 +115,19 @@ class OneZone(_Together):
         if case.workload.replicas == 1:
             return self._is_demanded(case)
         return len({pod.node for pod in case.serving(case.seen.since)}) > 1
+
+
+def _why_not_move(it: Subject, *, is_tied: bool) -> str:
+    """Returns why no patch may move its pods elsewhere, or ""."""
+    if why := it.why_not_restart():
+        return why
+    if is_tied and it.nature:
+        return it.nature.sign
+    if is_tied and any(field_at(each, "securityContext").get("privileged") for each in it.workload.lasting_containers):
+        return "a privileged pod may use a device of its node"
+    if any("hostPath" in volume for volume in it.workload.pod.get("volumes") or ()) or it.workload.has_claims:
+        return "its volumes may be why the pods are there"
+    return ""
 
 
 def _ties(pod: Object, keys: Sequence[str]) -> dict[str, Object | None]:
