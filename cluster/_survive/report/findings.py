@@ -75,7 +75,7 @@ def _of_lead(first: FirstRun, lead: Lead, prover: Prover, executor: Executor) ->
         finding = replace(finding, is_vendored=lead.cause.workload in setup.vendored, formerly=lead.formerly)
     if not mend.patches:
         # No run has tried advice that comes without a patch.
-        return replace(finding, mend_ground="assumed")
+        return replace(finding, mend_ground="assumed", is_alone_on_purpose=mend.comes_with_being_alone)
     names_namespace = setup.application.manifests[lead.cause.workload].names_namespace
     file = prover.patch_file(lead)
     executor.keep(file, _patch_text(mend, names_namespace=names_namespace))

@@ -12,7 +12,6 @@ from cluster._survive.application.options import Accepted
 from cluster._survive.application.unread import Unread
 from cluster._survive.causes.evidence import Identity, Proof
 from cluster._survive.causes.kinds.kind import Category
-from cluster._survive.causes.kinds.replicas import SingleInstance
 from cluster._survive.patches.mending import Diff
 from cluster._survive.report.provenance import Mismatch, Provenance
 from cluster._survive.trials.cells import Cell, Incident
@@ -62,10 +61,8 @@ class Finding:
     """Whether its workload is a controller that was copied from its makers."""
     formerly: Identity | None = None
     """The finding to which earlier releases have put this harm down."""
-
-    @property
-    def is_alone_on_purpose(self) -> bool:
-        return self.cause == SingleInstance.key and not self.patch
+    is_alone_on_purpose: bool = False
+    """Whether it comes with a pod that is probably meant to be the only one."""
 
     @property
     def is_hidden(self) -> bool:

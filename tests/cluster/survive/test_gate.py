@@ -46,6 +46,7 @@ def answer(*found, services=("web", "db"), before=None, roles=None, held=(), mad
         category, incident = CAUSES[cause].category, Incident(name, fault, "it strikes", harm, "a.yaml")
         facts = {"place": "app.yaml:3", "category": category, "services": (name,), "object": f"Deployment {name}"}
         facts |= {"id": f"{cause}/{name}", "full_id": f"{cause}/{name}.default"}
+        facts["is_alone_on_purpose"] = cause == "single-instance"
         sentence = f"Deployment {name} has {CAUSES[cause].trait}."
         findings.append(Finding(cause, category == "flaw", sentence, "Mend it. " * 20, (incident,), name, **facts))
     roles = roles or {name: Role(f"{name}.default", "it is one") for name in services}

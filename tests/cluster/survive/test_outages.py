@@ -9,6 +9,7 @@ from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage
 from cluster._survive.report.harm_text import cell_text
+from cluster._survive.report.sentences import report_of
 from cluster._survive.trials.grounds import assumed_by_harm
 from cluster._survive.trials.harm import Harm
 from tests.cluster.survive.applications import (
@@ -254,6 +255,9 @@ def test_the_gap_in_a_lone_stores_rolling_update_is_blamed_on_its_shutdown(tmp_p
     store = deployment(replicas=1, container=HASTY | {"image": "grafana/grafana"})
     survival = survive(application(store, service()), tmp_path, "rollout")
     assert [(each.cause, each.patch) for each in survival.findings] == [("no-graceful-shutdown", "")]
+    report = report_of(survival)
+    assert list(report.numbers.values()) == [0], "its advice is not to mend it"
+    assert report.headline.endswith("Nothing was found for you to mend.")
 
 
 @pytest.mark.soak

@@ -44,7 +44,8 @@ class Mend:
     them could do harm. They are safe only if `condition` holds, which no run can check.
 
     The faults `guards` are run with the patches in any case, because the patches could make them stall. If the mend
-    `adds_pods`, any fault may have something new to show."""
+    `adds_pods`, any fault may have something new to show. A cause that `comes_with_being_alone` is the
+    price of a pod that is probably alone on purpose, and gets no number."""
 
     advice: str
     patches: tuple[Object, ...] = ()
@@ -52,6 +53,7 @@ class Mend:
     cost: str = ""
     guards: tuple[str, ...] = ()
     adds_pods: bool = False
+    comes_with_being_alone: bool = False
 
     @classmethod
     def withheld(cls, advice: str, because: str) -> Mend:

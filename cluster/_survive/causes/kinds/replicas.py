@@ -134,7 +134,7 @@ class SingleInstance(Kind):
             advice.append("Its maxUnavailable lets each rollout stop the only pod before the next is ready.")
         if it.nature.keeps_data and it.workload.surges:
             advice.append(_OVERLAP)
-        return Mend(" ".join(advice))
+        return Mend(" ".join(advice), comes_with_being_alone=True)
 
 
 def _fate_of_its_data(it: Subject) -> Iterator[str]:

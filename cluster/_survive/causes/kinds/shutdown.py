@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application import environment
@@ -77,7 +78,7 @@ class NoGracefulShutdown(Kind):
     def mend(self, it: Subject) -> Mend:
         if it.workload.replicas == 1 and it.nature and it.nature.keeps_data:
             advice = "A preStop hook would hide that, but only by letting two copies serve side by side for longer."
-            return Mend.withheld(advice, it.nature.sign)
+            return replace(Mend.withheld(advice, it.nature.sign), comes_with_being_alone=True)
         if _is_cut_short(it):
             return self._longer_grace(it)
         if hook_of(it.container, "preStop"):

@@ -133,7 +133,7 @@ def _causes_sentences(survival: Survival) -> Iterator[str]:
     if items:
         yield _found_sentence(listed(counts), len(items), helped)
     elif survival.is_known() and not survival.missing:
-        yield "No flaw was found in your own workloads." if survival.flaws else "No flaw was found."
+        yield "Nothing was found for you to mend." if survival.flaws else "No flaw was found."
     if helped and (left_down := _entrances(survival, survival.left_down)):
         can = "can still" if set(left_down) <= set(_with_outcome(survival, "down")) else "can"
         yield f"With all patches, {listed(left_down)} {can} go down."
