@@ -31,6 +31,7 @@ timeline:
 - await: pods app=web restarts >= 1
   within: 3s
   expect: never
+tests: [controller-manager]
 checks:
 - nodes-get-their-grace
 - evicted-by-the-rules

@@ -32,6 +32,7 @@ timeline:
   within: 60s
 - await: pods app=web count = 10
   within: 60s
+tests: [pod-creation]
 checks:
 - created-once
 - replicas-not-exceeded: {slack: 3s}

@@ -28,6 +28,7 @@ timeline:
   within: 40s
 - await: pods app=web count = 6
   within: 40s
+tests: [pod-creation]
 checks:
 - created-once
 - replicas-not-exceeded: {slack: 3s}

@@ -36,6 +36,7 @@ timeline:
 - clockStrobe: {targets: machine of leader:store, by: 2s, period: 300ms}
   for: 3s
 - wait: 4s
+tests: [leader-state]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

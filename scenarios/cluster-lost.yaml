@@ -27,6 +27,7 @@ timeline:
   within: 30s
 duration: 1s
 settle: 1s
+tests: [cluster-health, cluster-eviction]
 checks:
 - cluster-failover
 - replicas-over-clusters: {pods: app=web, atLeast: 1, atMost: 3}

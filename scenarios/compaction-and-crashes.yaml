@@ -32,6 +32,7 @@ timeline:
 - wait: 3s
 - await: store is whole
   within: 10s
+tests: [catching-up]
 checks:
 - linearizable: {model: keyspace}
 - one-leader-per-term

@@ -35,6 +35,7 @@ timeline:
   within: 2s
 - await: pods app=watched restarts = 2
   within: 40s
+tests: [kubelet]
 checks:
 - one-incarnation
 - bound-once

@@ -34,6 +34,7 @@ timeline:
   within: 60s
 - await: pods app=web count = 6
   within: 60s
+tests: [lease-takeover]
 checks:
 - one-holder-per-lease
 - replicas-not-exceeded: {slack: 3s}

@@ -28,6 +28,7 @@ timeline:
   within: 90s
 - await: pods app=web count = 6
   within: 60s
+tests: [lease-takeover]
 checks:
 - replicas-not-exceeded: {slack: 3s}
 - created-once

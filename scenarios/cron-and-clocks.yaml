@@ -44,6 +44,7 @@ timeline:
 - say: For the next leader that minute is still to come, and has its Job.
 - await: event SuccessfulCreate on cronjob/tick seen = 4
   within: 65s
+tests: [lease-takeover]
 checks:
 - cronjob-runs-once
 - job-pods-counted-once

@@ -26,6 +26,7 @@ timeline:
 - await: pods kube-system/app=log-agent count != 3
   within: 20s
   expect: never
+tests: [toleration-time]
 checks:
 - daemonset-coverage
 - one-incarnation

@@ -25,6 +25,7 @@ timeline:
     - scale: {object: deployment/web, replicas: 9}
     - await: pods app=web ready = 9
       within: 40s
+tests: [scheduler]
 checks:
 - bound-once
 - created-once

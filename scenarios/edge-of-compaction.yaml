@@ -29,6 +29,7 @@ timeline:
 - await: store is whole
 duration: 5s
 settle: 1s
+tests: [store-watch-resumption]
 checks:
 - watch-resumable
 - converged

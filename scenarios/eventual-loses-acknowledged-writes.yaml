@@ -26,6 +26,7 @@ timeline:
   for: 5s
 - wait: 8s
 settle: 5s
+tests: [catching-up]
 checks:
 - availability: {during: partition, atLeast: 95%}
 - linearizable: {model: register}

@@ -31,6 +31,7 @@ timeline:
   within: 30s
 duration: 1s
 settle: 1s
+tests: [cluster-health]
 checks:
 - cluster-failover: {workload: web}
   expect: violated

@@ -25,6 +25,7 @@ timeline:
 - await: store is writable
   within: 4s
 - wait: 5s
+tests: [elections]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -26,6 +26,7 @@ timeline:
   expect: never
 duration: 1s
 settle: 1s
+tests: [copy-retention]
 checks:
 - hub-loss-harmless
 - replicas-over-clusters: {pods: app=web, atLeast: 2, atMost: 2}

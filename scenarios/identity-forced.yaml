@@ -29,6 +29,7 @@ timeline:
 - wait: 3s
 - heal: lost
 - wait: 5s
+tests: [scheduler]
 checks:
 - one-running-pod-per-identity: {}
   expect: violated

@@ -31,6 +31,7 @@ timeline:
 - apply: pod-web-0.yaml
 - await: pod web-0 is Ready
   within: 30s
+tests: [graceful-deletion]
 checks:
 - one-incarnation
 - one-running-pod-per-identity

@@ -39,6 +39,7 @@ timeline:
   within: 90s
 - await: job waits is complete
   within: 90s
+tests: [pod-creation]
 checks:
 - job-pods-counted-once
 - one-incarnation

@@ -32,6 +32,7 @@ timeline:
   within: 120s
 - await: job sums succeeded = 12
   within: 1s
+tests: [job-controller]
 checks:
 - job-pods-counted-once
 - created-once

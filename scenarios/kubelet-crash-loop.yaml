@@ -24,6 +24,7 @@ timeline:
 - await: pods app=web restarts > 0
   within: 1s
   expect: never
+tests: [container-adoption]
 checks:
 - one-incarnation
 - addresses-distinct

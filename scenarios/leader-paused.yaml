@@ -29,6 +29,7 @@ timeline:
   every: 3s
   repeat: 3
 settle: 3s
+tests: [elections, leader-state]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -42,6 +42,7 @@ timeline:
 - heal: no-status
 - await: all nodes are Ready
   within: 15s
+tests: [controller-manager, pod-creation]
 checks:
 - nodes-get-their-grace
 - evicted-by-the-rules

@@ -29,6 +29,7 @@ timeline:
 - wait: 6s
 - await: store term >= 4  # each fault has ended the term of a leader
   within: 5s
+tests: [leader-state]
 checks:
 - lease-not-early
 - one-leader-per-term

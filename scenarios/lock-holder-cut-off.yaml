@@ -29,6 +29,7 @@ timeline:
 - kill: leader:store
   for: 1s
 - wait: 10s
+tests: [leader-state]
 checks:
 - lock-exclusive
 - linearizable: {model: lock}

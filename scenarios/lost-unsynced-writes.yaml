@@ -30,6 +30,7 @@ timeline:
 - wait: 2s
 - await: store is writable
   within: 10s
+tests: [syncs]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -30,6 +30,7 @@ timeline:
 - wait: 2s
 - heal: cut
 - restart: kind:kubelet
+tests: [pod-creation]
 checks:
 - one-running-pod-per-identity:
   expect: violated

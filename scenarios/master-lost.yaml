@@ -32,6 +32,7 @@ timeline:
 - wait: 9s
 - await: store is whole
   within: 10s
+tests: [elections, lease-takeover]
 checks:
 - one-leader-per-term
 - one-holder-per-lease

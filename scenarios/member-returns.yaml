@@ -32,6 +32,7 @@ timeline:
 - say: The member east is Ready again, and stays empty.
 duration: 2s
 settle: 1s
+tests: [cluster-eviction, work-execution]
 checks:
 - replicas-over-clusters: {pods: app=web, atLeast: 2, atMost: 3}
 - replicas-over-clusters: {pods: app=web, atMost: 2}

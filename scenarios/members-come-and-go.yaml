@@ -37,6 +37,7 @@ timeline:
 - wait: 2s
 - await: store is writable
   within: 5s
+tests: [leader-state]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -35,6 +35,7 @@ timeline:
 - await: store is writable
   within: 10s
 settle: 3s
+tests: [elections, quorums, read-quorum]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -30,6 +30,7 @@ timeline:
 - await: all nodes are Ready
   within: 30s
 - heal: maintenance
+tests: [pod-creation, endpointslice-controller]
 checks:
 - bound-once
 - no-overcommit

@@ -47,6 +47,7 @@ timeline:
 - heal: outage
 - await: all nodes are Ready
   within: 60s
+tests: [pod-creation]
 checks:
 - bound-once
 - nothing-new-on-not-ready-nodes

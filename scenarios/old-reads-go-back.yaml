@@ -29,6 +29,7 @@ timeline:
 - kill: [store-0, store-1]
   for: 2s
 - wait: 5s
+tests: [catching-up]
 checks:
 - staleness: {mode: serializable, atMost: 7s}
   because: not longer than the cut lasts, and what it takes to catch up

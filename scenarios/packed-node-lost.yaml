@@ -42,6 +42,7 @@ timeline:
 - await: endpoints packed = 3
   within: 60s
 - heal: outage
+tests: [pod-creation]
 checks:
 - availability: {workload: spread, atLeast: 80%}
 - availability: {workload: packed, atLeast: 80%}

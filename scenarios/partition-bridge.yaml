@@ -31,6 +31,7 @@ timeline:
 - await: store is writable
   within: 3s
 - wait: 5s
+tests: [catching-up]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -26,6 +26,7 @@ timeline:
 - wait: 9s
 - await: store is writable
   within: 3s
+tests: [catching-up]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

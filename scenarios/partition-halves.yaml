@@ -26,6 +26,7 @@ timeline:
 - wait: 3s
 - await: store is writable
   within: 5s
+tests: [quorums, catching-up]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

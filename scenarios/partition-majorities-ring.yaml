@@ -27,6 +27,7 @@ timeline:
 - wait: 6s
 - await: store is writable
   within: 5s
+tests: [catching-up]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -34,6 +34,7 @@ timeline:
 - wait: 3s
 - await: store is writable
   within: 5s
+tests: [elections]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

@@ -32,6 +32,7 @@ timeline:
   within: 30s
 - await: pods app=web ready = 8
   within: 40s
+tests: [quorums]
 checks:
 - one-leader-per-term
 - bound-once

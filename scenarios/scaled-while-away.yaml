@@ -30,6 +30,7 @@ timeline:
   within: 20s
 duration: 1s
 settle: 1s
+tests: [work-execution]
 checks:
 - replicas-over-clusters: {pods: app=web, atLeast: 2, atMost: 4}
 - clusters-converge

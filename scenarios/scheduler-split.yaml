@@ -32,6 +32,7 @@ timeline:
 - wait: 5s
 - await: pods app=web ready = 20
   within: 40s
+tests: [lease-takeover]
 checks:
 - bound-once
 - no-overcommit

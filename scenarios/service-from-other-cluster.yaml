@@ -31,6 +31,7 @@ timeline:
   within: 30s
 duration: 6s
 settle: 1s
+tests: [proxy]
 checks:
 - availability: {atLeast: 60%}
 - clusters-converge

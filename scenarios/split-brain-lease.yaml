@@ -37,6 +37,7 @@ timeline:
   within: 20s
 duration: 6s
 settle: 1s
+tests: [cluster-eviction]
 checks:
 - runs-once: {pods: app=billing}
   expect: violated

@@ -33,6 +33,7 @@ timeline:
   within: 20s
 duration: 1s
 settle: 1s
+tests: [cluster-eviction]
 checks:
 - runs-once: {job: invoices}
   expect: violated

@@ -21,6 +21,7 @@ workload:
   clients: 3
   rate: 10
   at: [master-3, master-4]
+  options: {keysOf: large-site}
   timeout: 600ms
 steadyState:
 - store has a leader
@@ -34,6 +35,7 @@ timeline:
 - await: store is writable
   within: 3s
 - wait: 5s
+tests: [quorums, read-quorum]
 checks:
 - linearizable: {model: register}
 - one-leader-per-term

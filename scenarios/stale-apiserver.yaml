@@ -52,6 +52,7 @@ timeline:
 - heal: detour
 - heal: past
 - wait: 3s
+tests: [kubelet]
 checks:
 - one-running-pod-per-identity
 - one-incarnation

@@ -32,6 +32,7 @@ timeline:
   within: 10s
 - await: deployment web is rolled out
   within: 30s
+tests: [lease-takeover]
 checks:
 - replicas-not-exceeded
 - one-holder-per-lease

@@ -29,6 +29,7 @@ timeline:
 - heal: lost
 - await: all nodes are Ready
   within: 30s
+tests: [pod-creation]
 checks:
 - one-running-pod-per-identity: {}
   expect: violated

@@ -31,6 +31,7 @@ timeline:
 - heal: outage
 - await: nodes ready = 3
   within: 30s
+tests: [pod-creation]
 checks:
 - one-running-pod-per-identity
 - bound-to-what-is

@@ -34,6 +34,7 @@ timeline:
 - heal: lost
 - await: statefulset web is rolled out
   within: 60s
+tests: [statefulset-identity]
 checks:
 - one-running-pod-per-identity
 - terminating-explained

@@ -45,6 +45,7 @@ timeline:
       spec:
         taints:
         - {key: node.kubernetes.io/out-of-service, $patch: delete}
+tests: [statefulset-identity, pod-creation]
 checks:
 - one-running-pod-per-identity
 - terminating-explained

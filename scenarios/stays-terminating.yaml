@@ -34,6 +34,7 @@ timeline:
 - heal: outage
 - await: pods app=web terminating = 0
   within: 40s
+tests: [toleration-time, graceful-deletion]
 checks:
 - evicted-by-the-rules
 - deletion-announced

@@ -33,6 +33,7 @@ timeline:
   for: 4s
 - await: all nodes are Ready
   within: 20s
+tests: [controller-manager]
 checks:
 - evicted-by-the-rules
 - ready-again

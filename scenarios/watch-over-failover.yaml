@@ -27,6 +27,7 @@ timeline:
   at: 10s
   for: 2s
 - wait: 5s
+tests: [store-watch-resumption]
 checks:
 - watch-order
 - watch-complete

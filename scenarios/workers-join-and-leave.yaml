@@ -32,6 +32,7 @@ timeline:
   within: 60s
 - await: daemonset kube-system/log-agent ready = 4
   within: 30s
+tests: [pod-creation]
 checks:
 - daemonset-coverage
 - bound-once

@@ -30,6 +30,7 @@ timeline:
 - heal: outage
 - await: all nodes are Ready
   within: 60s
+tests: [pod-creation]
 checks:
 - nodes-get-their-grace
 - evicted-by-the-rules

@@ -255,6 +255,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.starvation",
     ),
     "cluster._experiments.checkers": (
+        "cluster._world.decisions",
         "cluster._world.container_rules",
         "cluster._world.power",
         "cluster._base.cluster_names",
@@ -364,8 +365,6 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._experiments.controls": (
         "cluster._experiments.report.controls",
-        "cluster._base.units",
-        "cluster._containers.simulated",
         "cluster._experiments.checkers",
         "cluster._experiments.execution",
         "cluster._experiments.history",

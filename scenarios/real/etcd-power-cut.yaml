@@ -66,6 +66,7 @@ timeline:
 - *all-answer
 - {poweroff: worker-0, for: 500ms, blocking: true}
 - *all-answer
+tests: [volume-syncs]
 checks:
 - lost-writes: {workload: no-fsync}
   expect: violated

@@ -102,6 +102,7 @@ timeline:
   # JetStream does not sync the folders of a new stream. With `order: posix`, both servers would lose it whole.
   - {poweroff: worker-0, order: ext4, for: 500ms, blocking: true}
 - *cut
+tests: [volume-syncs]
 checks:
 - lost-writes: {workload: defaults}
   expect: violated

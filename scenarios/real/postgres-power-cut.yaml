@@ -66,6 +66,7 @@ timeline:
   - {poweroff: worker-0, for: 500ms, blocking: true}
 - *cut        # three times, since a cut right after a sync loses nothing
 - *cut
+tests: [volume-syncs]
 checks:
 - lost-writes: {workload: async-commit}
   expect: violated

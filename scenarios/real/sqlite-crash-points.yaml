@@ -103,6 +103,7 @@ timeline:
   - {crashPoint: "pod:journal-extra", unsynced: any, n: 1, upTo: 20}
   - {crashPoint: "pod:wal-off", files: [db, db-wal], unsynced: any, n: 1, upTo: 10}
   - {crashPoint: "pod:wal-extra", files: [db, db-wal], unsynced: any, n: 1, upTo: 22}
+tests: [volume-syncs]
 checks:
 - lost-writes: {workload: journal-off}
   expect: violated

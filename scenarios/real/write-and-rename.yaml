@@ -79,6 +79,7 @@ timeline:
 - parallel:     # saving takes two calls without the syncs, and four with them
   - {crashPoint: "pod:no-sync", n: 1, upTo: 4}
   - {crashPoint: "pod:both-syncs", n: 1, upTo: 8}
+tests: [volume-syncs]
 checks:
 - lost-writes: {workload: no-sync}
   expect: violated

@@ -159,7 +159,7 @@ def _play_control(
     """Makes a control run, and records it below `top` with a scenario file that runs by itself."""
     how.announce(control, seed)
     title = f"{scenario.title}, {control.condition}"
-    changed = replace(control.apply(scenario), title=title, controls=(), states_folder=bool(scenario.folder))
+    changed = replace(control.apply(scenario), title=title, controls=(), tests=(), states_folder=bool(scenario.folder))
     changed = replace(changed, text=writer.dump(changed))
     check_supported(changed, meta.world)
     if meta.world == "proc":

@@ -30,7 +30,7 @@ from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.verdict import (
-    at_risk,
+    exposure,
     headline,
     limits,
     outcome_word,
@@ -325,8 +325,8 @@ def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequen
         print(printable(f"not real: {sentence}"))
     for line in (*explanation, *map(printable, control_lines(verdict))):
         print(line)
-    if verdict.risk:
-        print(at_risk(verdict.risk))
+    if exposed := exposure(verdict):
+        print(printable(exposed))
     word = outcome_word(verdict)
     said = headline(verdict) if word == "holds" else reason(verdict)
     print(printable(f"{WORDS.get(word, word)}: {said}{limits(verdict)}"))

@@ -311,7 +311,7 @@ class RunPrinter:
         self._say(printable(f"control run: {control.condition} (seed {seed})"))
 
     def end_controls(self, verdict: Verdict) -> None:
-        if not verdict.controls and not verdict.unused:
+        if not verdict.controls:
             why = "no check needs one" if verdict.outcome == "holds" else "they follow only a run that holds"
             self._say(f"controls: none was run, because {why}")
             return

@@ -36,7 +36,7 @@ from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.workloads.registry import WORKLOADS
 from cluster._experiments.history.secret_values import mode_for
 from cluster._experiments.report.compare import compare
-from cluster._experiments.report.verdict import at_risk, from_data
+from cluster._experiments.report.verdict import exposure, from_data
 from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
@@ -320,8 +320,8 @@ def _result(job: Job) -> dict[str, Any]:
     shown = ("check", "subject", "said", "expected", "as_expected", "summary")
     result["checks"] = [{key: check.get(key) for key in shown} for check in verdict["checks"]]
     result |= {key: verdict.get(key, []) for key in ("caveats", "untested")}
-    if "risk" in verdict:
-        result["atRisk"] = at_risk(from_data(verdict).risk)
+    if exposed := exposure(from_data(verdict)):
+        result["atRisk"] = exposed
     if job.parent is not None:
         first, second = load_run(job.parent.folder), load_run(job.folder)
         replace_file(job.folder / COMPARISON, compare(*first[:2], *second[:2]).encode())

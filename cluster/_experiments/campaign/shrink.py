@@ -94,7 +94,7 @@ class Shrinker:
 
         `run` is the case's record, or None for a scenario that a nemesis drew, whose times are fixed already."""
         # Its variants may name the checks and containers that are taken away, and a failing run needs no control.
-        failing = replace(failing, scenario=replace(failing.scenario, controls=()))
+        failing = replace(failing, scenario=replace(failing.scenario, controls=(), tests=()))
         self._best, self._drawn = failing, run is None
         self._deadline = time.monotonic() + self.seconds
         pinned = False

@@ -182,11 +182,6 @@ def _claims(pod: SeenPod) -> Iterator[str]:
 # ── what touched it ──────────────────────────────────────────────────────────────────────────────────────────
 
 
-def faults_touching(run: Run, application: Application) -> tuple[InjectedFault, ...]:
-    """Returns the faults that met the application's pods, connections, objects or nodes, in their order."""
-    return tuple(fault for fault in run.strikes if touch_of(run, application, fault))
-
-
 def changes_touching(run: Run, application: Application) -> tuple[TimelineEvent, ...]:
     """Returns the writes of the timeline, such as a `setImage`, that changed objects of the application."""
     changes = (each for each in run.moments if each.role == "change")

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
-from cluster._experiments.checkers.controlled import ControlResult, UnusedMechanism
+from cluster._experiments.checkers.controlled import ControlResult
 from cluster._experiments.checkers.gaps import Gap
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
@@ -17,10 +17,9 @@ CheckOutcome = Literal["ok", "violated", "unknown"]
 About = Literal["store", "cluster", "application", "added"]
 """The kind of subject that a check judges: Capstan's store, the rest of the cluster, an application in its pods, or the
 hosts that the user has added."""
-Ground = Literal[
-    "start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", "risk", "control", ""
-]
-"""What a check rests on besides the run's data. `grounds.py` explains each."""
+_OfCheck = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", "risk"]
+Ground = Literal[_OfCheck, "work", "control", ""]
+"""What a check, or only the verdict, rests on besides the run's data. `grounds.py` explains each."""
 Stake = Literal["writes", "operations"]
 """What a fault must have put at risk for a check of data: acknowledged writes that are to be kept, or the order of
 the operations during and after it."""
@@ -34,6 +33,14 @@ class Missing(NamedTuple):
     ground: Ground
     why: str
     stand_in: str = ""
+
+
+class Chances(NamedTuple):
+    """The number of operations by which a check could have failed. Without any, it lacks a ground or has a gap."""
+
+    number: int
+    missing: Missing | None = None
+    gap: Gap | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +84,8 @@ class Finding:
     """What its outcome seems to cover, and does not. The verdict keeps them."""
     predictions: Mapping[str, tuple[float, float]] = field(default_factory=dict, compare=False)
     """The least and the greatest value that is predicted for some of the `figures`. A run's folder does not keep it."""
+    chances: int | None = None
+    """The operations by which it could have failed, if it is an ok of operations and a fault has struck its subject."""
 
     @property
     def untested(self) -> Sequence[str]:
@@ -232,7 +241,7 @@ class Verdict:
     stand_in: str = ""
     """The ground without which it is unknown, and the image that is to blame, as in a `Finding`."""
     untested: tuple[str, ...] = ()
-    """A clause for each thing that the run seems to test and did not, such as "no pod was touched"."""
+    """A clause for each thing that the run seems to test and did not, such as "there was no fault"."""
     failed_event: TimelineEvent | None = field(default=None, compare=False)
     """The event of the timeline that has made it violated, if no check has. A run's folder does not keep it."""
     losses: tuple[tuple[str, VolumeLoss], ...] = ()
@@ -240,11 +249,12 @@ class Verdict:
     risk: Risk | None = None
     """What was at risk, if it holds and a fault has struck what its clients asked."""
     gaps: tuple[Gap, ...] = ()
-    """What `untested` says in words, as values with keys. The most important one is first."""
+    """What `untested` says in words and which applications were spared, as values. The most important is first."""
     controls: tuple[ControlResult, ...] = ()
-    """What the control runs have shown, if there were any. If a check has held on all, "control" is `missing`."""
-    unused: tuple[UnusedMechanism, ...] = ()
-    """The mechanisms that got no control, because they had no work. The most relevant one is first."""
+    """What the control runs have shown, if there were any. If one that the scenario names has failed no check,
+    "control" is `missing`."""
+    unused: tuple[Mapping[str, str], ...] = ()
+    """The `key`, `name` and `reason` of each mechanism without work. Only the verdicts of earlier releases have any."""
 
     @property
     def could_not_start(self) -> bool:
@@ -301,6 +311,8 @@ class Needs:
     """The number of pods that the final reads must have reached, if the check compares replicas."""
     sees_losses: bool = True
     """If it reads data, it can fail because acknowledged writes have gone from every replica."""
+    across_cuts: bool = False
+    """During a partition it can fail only by a read of a key that another side has written."""
 
     @property
     def of_all_types(self) -> bool:

@@ -10,7 +10,9 @@ ControlOutcome = Literal["tested", "untested", "undecided", "uncontrolled"]
 
 @dataclass(frozen=True, slots=True)
 class ControlRun:
-    """What one check has said in the run of one control. `folder` is relative to the experiment's folder."""
+    """What one check has said in the run of one control. `folder` is relative to the experiment's folder.
+
+    `tests` is empty if the check was not bound to fail there, and did not."""
 
     control: str
     condition: str
@@ -23,22 +25,10 @@ class ControlRun:
 
 @dataclass(frozen=True, slots=True)
 class ControlResult:
-    """A check or an await is "tested" if it has failed on one of its controls, and "untested" if it has held on all.
-
-    `reason` says why no control decides. It is then "uncontrolled", or "untested" if nothing else has failed."""
+    """A check or an await is "tested" if it has failed on a control. It is "untested" if it has held on one that the
+    scenario names, "undecided" if it was unknown there, and otherwise "uncontrolled", for this `reason`."""
 
     check: str
     outcome: ControlOutcome
     runs: tuple[ControlRun, ...] = ()
     reason: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class UnusedMechanism:
-    """A mechanism that a run's faults or checks suggest, and that had no work in it.
-
-    Its words complete the sentence "This experiment does not test `name` (`reason`)"."""
-
-    key: str
-    name: str
-    reason: str

@@ -9,7 +9,6 @@ Only an ok needs a fair run. A violation is one whatever the faults did.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -23,17 +22,16 @@ from cluster._experiments.checkers.application import (
     touch_of,
     without_addons,
 )
+from cluster._experiments.checkers.chances import unasked
 from cluster._experiments.checkers.checker import STORE, Missing
 from cluster._experiments.checkers.clients.final_readers import some_names
-from cluster._experiments.checkers.clients.requests import workload_of
-from cluster._experiments.checkers.fault_windows import Window, fault_end, machine_of
+from cluster._experiments.checkers.fault_windows import hitting, machine_of
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.subjects import Subjects
 from cluster._experiments.checkers.unmodelled import Bearing, has_volume, unmodelled
 from cluster._experiments.checkers.volume_losses import why_spared
 from cluster._experiments.history.effects import ON_CONTROL_PLANE, EffectKind
-from cluster._experiments.history.record import CLIENT_OFF
 from cluster._experiments.history.run import AT_ONCE, EVENT_SPOOLING, InjectedFault, Run
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.faults import POD
@@ -138,12 +136,16 @@ def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, s
         return
     if run.meta.unapplied:
         yield gap("settings-unapplied", settings=", ".join(run.meta.unapplied))
+    unmoved = (event.condition for event in run.moments if event.never_false)
+    yield from (gap("await-never-false", condition=condition.text) for condition in unmoved if condition)
     faults = hitting(run)
     is_calm = not faults and not any(each.role == "change" for each in run.moments)
     if is_calm:
         yield gap("no-hit" if run.strikes else "no-fault")
     elif applications:
-        yield from (*_untouched(run, applications), *_unasked(run, applications))
+        yield from _untouched(run, applications)
+        for application in applications:
+            yield from unasked(run, application)
     if store and not is_calm and not touching_store(run, faults):
         yield gap("store-untouched")
     yield from _unjudged(run, subjects, applications)
@@ -161,39 +163,17 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
-    if not any(_on_pods(run, each) or changes_reaching_pods(run, each) for each in applications):
+    if not any(_was_touched(run, each) for each in applications):
         yield gap("no-pod-touched")
         return
     for each in applications:
-        own = without_addons(each)  # a single lookup makes kube-dns a part of an application
-        if not _on_pods(run, own) and not changes_reaching_pods(run, own):
+        if not _was_touched(run, without_addons(each)):  # a single lookup makes kube-dns a part of an application
             yield gap("application-untouched", application=each.title)
 
 
-def _on_pods(run: Run, application: Application) -> list[InjectedFault]:
-    return [fault for fault in hitting(run) if touch_of(run, application, fault) == "pods"]
-
-
-def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
-    """Yields what no request can have noticed, because the clients ask too seldom or lost their power too."""
-    for each in applications:
-        own = [o for o in run.operations if workload_of(o) in each.workloads and o.error != CLIENT_OFF]
-        spans = [(o.start, o.failure.time if o.failure else o.end) for o in own]
-        if missed := [fault for fault in _on_pods(run, each) if not _overlaps(spans, time_of_effect(run, fault))]:
-            yield gap("no-request-during-fault", faults=_listed(missed))
-        if any(not _overlaps(spans, (change.time, math.inf)) for change in changes_reaching_pods(run, each)[:1]):
-            yield gap("no-request-after-change", application=each.title)
-
-
-def time_of_effect(run: Run, fault: InjectedFault) -> Window:
-    end = fault_end(fault, run)
-    lingers = any(effect.lingers for effect in fault.effects)
-    is_momentary = lingers or fault.healed_at_once or end - fault.since < AT_ONCE
-    return fault.since, math.inf if is_momentary else end
-
-
-def _overlaps(spans: Sequence[Window], window: Window) -> bool:
-    return any(since < window[1] and window[0] < until for since, until in spans)
+def _was_touched(run: Run, application: Application) -> bool:
+    touches = (touch_of(run, application, fault) for fault in hitting(run))
+    return "pods" in touches or bool(changes_reaching_pods(run, application))
 
 
 def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[Gap]:
@@ -229,10 +209,6 @@ def _is_own(run: Run, workload: str) -> bool:
 
 def _is_worker(machine: str) -> bool:
     return split(machine)[1].startswith("worker-")
-
-
-def hitting(run: Run) -> list[InjectedFault]:
-    return [fault for fault in run.strikes if not fault.error and fault.proof != "nothing to hit"]
 
 
 def _listed(faults: Sequence[InjectedFault]) -> str:

@@ -30,6 +30,10 @@ def fault_end(fault: InjectedFault, run: Run) -> float:
     return run.meta.seconds if fault.until is None else fault.until
 
 
+def hitting(run: Run) -> list[InjectedFault]:
+    return [fault for fault in run.strikes if not fault.error and fault.proof != "nothing to hit"]
+
+
 def partitions(run: Run) -> list[InjectedFault]:
     """Faults that divided machines into sides."""
     return [s for s in run.strikes if len(s.groups) > 1 and not s.error]
@@ -65,6 +69,10 @@ def merge_windows(found: Iterable[Window]) -> list[Window]:
 
 def in_any_window(time: float, chosen: Sequence[Window]) -> bool:
     return any(since <= time < end for since, end in chosen)
+
+
+def overlaps(span: Window, chosen: Iterable[Window]) -> bool:
+    return any(since < span[1] and span[0] < end for since, end in chosen)
 
 
 def machine_of(run: Run, name: str) -> str:

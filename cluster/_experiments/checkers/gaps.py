@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 
 WORDS: Mapping[str, str] = {
     "side-without-clients": "the partition had no clients {where}",
+    "no-read-across-cut": "during `{fault}` no client read a key that another side had tried to write",
+    "mechanism-unseen": "another program had the job of {mechanisms}, so it is not known whether that had work",
     "await-never-false": "`{condition}` was never false, so it shows no reaction to the fault",
     "settings-unapplied": "the running cluster was not started with `{settings}`",
     "no-fault": "there was no fault",
@@ -15,7 +17,6 @@ WORDS: Mapping[str, str] = {
     "application-untouched": "no pod was touched in {application}",
     "answered-while-down": "the client answered `ok` while `{fault}` kept every pod down",
     "no-request-during-fault": "no client asked during {faults}",
-    "no-request-after-change": "no client asked after {application} was changed",
     "weak-fault": "`{fault}` {lacking}",
     "healed-at-once": "{faults} was healed at once",
     "only-sidecar-hit": "`{fault}` left the container {container} alone",
@@ -36,6 +37,8 @@ WORDS: Mapping[str, str] = {
     "pods-unasked": "no client asked the pods",
 }
 """The order is the rank: a gap that is more likely to make the whole experiment worthless comes earlier."""
+UNTOUCHED = ("no-pod-touched", "application-untouched")
+"""That a fault spares the pods may be the very claim of an experiment. So these are shown as facts, not as doubts."""
 
 
 @dataclass(frozen=True, slots=True)

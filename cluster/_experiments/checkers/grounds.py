@@ -10,9 +10,11 @@
     reach      The clients of an application reached one of its pods.
     touch      A fault touched the subject.
     strength   No fault was weaker than its name. `unmodelled.py` lists what the worlds leave out.
-    risk       A fault could have harmed the data that a check reads.
+    risk       The check had a chance to fail: a fault could have harmed the data or the requests that it reads.
+    work       Each mechanism that the scenario names had work. Only the verdict rests on that.
 
-A check declares its own in `Check.needs`. `risk.py` decides the last, and `fairness.py` the three before it.
+A check declares its own in `Check.needs`. `fairness.py` decides on reach, touch and strength, `risk.py` and
+`chances.py` on risk, and `work/` on the last.
 `Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that it declares. So a
 check cannot rest on more than it says. In a federation, each cluster has its own observer and so its own history. The
 other grounds are those of the whole run.
@@ -26,10 +28,10 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from cluster._base.cluster_names import HUB, in_world
+from cluster._experiments.checkers import chances, fairness, gaps, own_clients, run_validity
 from cluster._experiments.checkers import clusters as member_clusters
-from cluster._experiments.checkers import fairness, gaps, own_clients, run_validity
 from cluster._experiments.checkers.application import Application
-from cluster._experiments.checkers.checker import COULD_NOT_START, Check, Finding, Missing, PodChoice
+from cluster._experiments.checkers.checker import COULD_NOT_START, Chances, Check, Finding, Missing, PodChoice
 from cluster._experiments.checkers.clients.availability import of_these_clients
 from cluster._experiments.checkers.clients.one_workload import operations_read
 from cluster._experiments.checkers.clients.requests import requests_of, workload_of
@@ -41,6 +43,7 @@ from cluster._experiments.checkers.partition_sides import Sides, sides_of
 from cluster._experiments.checkers.risk import Exposure
 from cluster._experiments.checkers.stand_ins import StandIn, among, stand_ins, unenforced
 from cluster._experiments.checkers.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
+from cluster._experiments.checkers.work.mechanisms import Mechanisms
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.record import FINAL_MODE
 from cluster._experiments.history.run import EVENT_SPOOLING, AskedCondition, Gap, ObjectEvent, Run, TimelineEvent
@@ -134,7 +137,12 @@ class Grounds:
             self._sides[key] = sides_of(self._recorded, application, judges_data=case.is_of_data)
         if (sides := self._sides[key]) is None:
             return finding
-        return replace(finding, because=(*finding.because, sides.sentence), gaps=(*finding.gaps, *sides.gaps))
+        finding = replace(finding, because=(*finding.because, sides.sentence))
+        # `tests` has words for what the sides demand of Capstan's Raft and of requests, but not for other data.
+        has_words = not case.is_of_data or (application is None and self._recorded.meta.engine == "raft")
+        if self._recorded.meta.tests and has_words:
+            return finding
+        return replace(finding, gaps=(*finding.gaps, *sides.gaps))
 
     def exposure(self, application: Application | None) -> Exposure:
         """Returns what the faults could do to an application, or without one to the store."""
@@ -173,6 +181,8 @@ class Grounds:
         missing = self._missing_of_ok(case, finding) if finding.outcome == "ok" else self._missing(case, ok=False)
         if missing:
             return _unknown(finding, missing)
+        if finding.outcome == "ok":
+            return self._with_chances(case, finding)
         application = case.subject.application
         return with_crash_point(run, add_causes(run, finding), scope_of(application) if application else None)
 
@@ -235,26 +245,40 @@ class Grounds:
         if missing := self._missing(case, ok=True):
             return missing
         if application is None:
-            return self._without_risk(case, finding)
+            return None
         judges_data = not needs.requests
         return (
             self._idle_client(case.own, each_kind=judges_data)
             or fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
             or self._without_data(case.own if judges_data else ())
-            or self._without_risk(case, finding)
         )
 
-    def _without_risk(self, case: _Case, finding: Finding) -> Missing | None:
-        if not case.is_of_data:
-            return None
+    def _with_chances(self, case: _Case, finding: Finding) -> Finding:
+        """Returns an ok with the number of its chances to fail, or unknown if it had none."""
+        found = None
+        if case.is_of_data:
+            found = self._chances_of_data(case, finding)
+        elif case.check.needs.requests and case.check.needs.answers:
+            found = chances.of_requests(self._recorded, case.subject.application, case.options)
+        if found is None:
+            return finding
+        if found.missing:
+            return _unknown(finding, found.missing)
+        if found.gap:
+            self.unrisked.append(found.gap)
+        return replace(finding, chances=found.number)
+
+    def _chances_of_data(self, case: _Case, finding: Finding) -> Chances | None:
         exposure, needs = self.exposure(case.subject.application), case.check.needs
         operations = finding.judged
         if operations is None:
             operations = operations_read(self._recorded, case.check, case.options)
-        if missing := exposure.missing_pods(needs.pods_read) or exposure.missing(operations, needs.stake):
-            return missing
-        self.unrisked += exposure.gaps(operations, compares_pods=bool(needs.pods_read))
-        return None
+        if missing := exposure.missing_pods(needs.pods_read):
+            return Chances(0, missing)
+        found = exposure.chances(operations, needs)
+        if found is None or not found.missing:
+            self.unrisked += exposure.gaps(operations, compares_pods=bool(needs.pods_read))
+        return found
 
     def _unreal(self, case: _Case) -> Missing | None:
         needs, application = case.check.needs, case.subject.application
@@ -352,6 +376,10 @@ class Grounds:
         first = min((fault.since for fault in run.strikes), default=-math.inf)
         early = (m for m in run.moments if m.ended_run or (m.time <= first and _is_condition(m)))
         return next((f"{moment.place}: {moment.text}" for moment in early if moment.outcome == "violated"), "")
+
+    @cached_property
+    def mechanisms(self) -> Mechanisms:
+        return Mechanisms(self._recorded)
 
     @cached_property
     def unjudged_clients(self) -> Missing | None:

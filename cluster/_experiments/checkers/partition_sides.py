@@ -69,7 +69,7 @@ def place_of_clients(run: Run, operations: Iterable[Operation]) -> str:
     if len(cuts) != 1:
         return "during the partitions"
     (cut,) = cuts.values()
-    found = {_side_of_client(run, cut, o) for o in _one_of_each_site(operations)}
+    found = {side_of_client(run, cut, o) for o in _one_of_each_site(operations)}
     served = [side for side in cut.groups if side in found]
     if not served:
         return "on neither side"
@@ -104,8 +104,8 @@ def _of_application(
     if len(set(of_pod.values())) < 2:
         return None
     clients = _one_of_each_site(operations)
-    found = {_side_of_client(run, cut, o) for o in clients}
-    on_neither = {workload_of(o) for o in clients if _side_of_client(run, cut, o) is None}
+    found = {side_of_client(run, cut, o) for o in clients}
+    on_neither = {workload_of(o) for o in clients if side_of_client(run, cut, o) is None}
     for contact in run.contacts:
         side = of_pod.get(contact.pod)
         if side is None or not contact.workload or contact.since >= end:
@@ -127,7 +127,7 @@ def _sides_of_pods(cut: InjectedFault, end: float, application: Application) -> 
     return found
 
 
-def _side_of_client(run: Run, cut: InjectedFault, operation: Operation) -> Names | None:
+def side_of_client(run: Run, cut: InjectedFault, operation: Operation) -> Names | None:
     if operation.site:
         site = _site(run, operation)
         return next((side for side in cut.groups if site in (machine_of(run, name) for name in side)), None)

@@ -17,7 +17,6 @@ from cluster._experiments.checkers import (
     inspection,
     own_check,
     raft,
-    reactions,
     run_validity,
 )
 from cluster._experiments.checkers.checker import (
@@ -46,7 +45,7 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.crash_points import last_crash_point
 from cluster._experiments.checkers.datatypes import check as datatypes_check
 from cluster._experiments.checkers.federation import cluster_failover, convergence, hub_loss, once, replicas
-from cluster._experiments.checkers.gaps import Gap, gap, ranked
+from cluster._experiments.checkers.gaps import UNTOUCHED, Gap, gap, ranked
 from cluster._experiments.checkers.grounds import OF_PODS, Grounds
 from cluster._experiments.checkers.kubernetes import (
     api_watches,
@@ -231,7 +230,7 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
         subject = _subject_of_all(grounds, results)
         verdict = replace(verdict, subject=subject.name, about=subject.about)
     verdict = replace(verdict, gaps=() if verdict.could_not_start else ranked(_gaps(grounds, results)))
-    untested = tuple(map(str, verdict.gaps))
+    untested = tuple(str(each) for each in verdict.gaps if each.key not in UNTOUCHED)
     losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
     risk = _risk(grounds, results) if verdict.outcome == "holds" else None
     return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses, risk=risk)
@@ -242,12 +241,12 @@ def _gaps(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Gap]:
     store = _subjects_of(results) - {"application"} == {"store"}
     yield from fairness.gaps(grounds.run, grounds.subjects, applications, store=store)
     yield from grounds.unrisked
+    yield from grounds.mechanisms.gaps()
     yield from unjudged_data(grounds.run, applications, [check_named(r.finding.check) for r in results])
     if failing := grounds.with_uncounted_failures([name for each in applications for name in each.workloads]):
         yield gap("failures-uncounted", workloads=", ".join(failing))
     for result in results:
         yield from result.finding.gaps
-    yield from reactions.without_reaction(grounds.run)
 
 
 def _risk(grounds: Grounds, results: Sequence[CheckResult]) -> Risk | None:
@@ -366,7 +365,9 @@ def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Missin
         return Missing("data", "nothing was checked")
     if all(each.expected == "ok" for each in results) and (missing := fairness.unused_load(run, grounds.subjects)):
         return missing
-    return fairness.unfair_to_store(run, grounds.subjects) if _subjects_of(results) == {"store"} else None
+    if _subjects_of(results) == {"store"} and (missing := fairness.unfair_to_store(run, grounds.subjects)):
+        return missing
+    return grounds.mechanisms.missing()
 
 
 def _unknown(missing: Missing, results: tuple[CheckResult, ...]) -> Verdict:

@@ -1,4 +1,4 @@
-"""Finds what the faults of a run have put at risk, and refuses an ok of a check of data for which that is nothing.
+"""Counts what the faults of a run have put at risk, which are the chances that a check of data had to fail.
 
 A *hazard* is a fault or a change of the timeline that struck the subject. It puts data at risk if both of these hold:
 
@@ -29,11 +29,12 @@ from cluster._experiments.checkers.application import (
     touch_of,
     without_addons,
 )
-from cluster._experiments.checkers.checker import Missing, Risk, Stake
+from cluster._experiments.checkers.chances import divides_a_workload, reads_across, span_of
+from cluster._experiments.checkers.checker import Chances, Missing, Needs, Risk, Stake
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
-from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.near_misses import near_misses
@@ -84,15 +85,38 @@ class Exposure:
 
     # ── the rule ─────────────────────────────────────────────────────────────────────────────────────────────
 
-    def missing(self, operations: Iterable[Operation], stake: Stake) -> Missing | None:
-        """Returns a ground if no hazard has put the operations of one of the workloads at risk."""
+    def chances(self, operations: Sequence[Operation], needs: Needs) -> Chances | None:
+        """Counts the operations that the hazards have put at risk. Returns None if nothing has struck the subject."""
         for workload, span in self._spans(operations).items():
-            reasons = [self._idleness(hazard, span, stake) for hazard in self.hazards]
-            if reasons and all(reasons):
+            reasons = [self._idleness(hazard, span, needs.stake) for hazard in self.hazards]
+            if all(reasons):
                 # The hazard that came closest has the remedy that is the least work.
                 closest = [at for at, why in enumerate(reasons) if why != "fault-on-idle-pods"] or [0]
-                return Missing("risk", self._explain(self.hazards[closest[-1]], reasons[closest[-1]], workload))
-        return None
+                why = self._explain(self.hazards[closest[-1]], reasons[closest[-1]], workload)
+                return Chances(0, Missing("risk", why))
+        hazards = [hazard for hazard in self.hazards if not self._struck_only_unused(hazard)]
+        if not hazards:
+            return None
+        if needs.stake == "writes":
+            until = max(hazard.until for hazard in hazards)
+            return Chances(sum(is_acknowledged_write(o) and o.end < until for o in operations))
+        across = self._across_cuts(operations) if needs.across_cuts else None
+        return across or Chances(sum(o.outcome == "ok" and o.end > hazards[0].since for o in operations))
+
+    def _across_cuts(self, operations: Sequence[Operation]) -> Chances | None:
+        """Returns None unless each hazard was a partition with clients on several sides.
+
+        Workloads that each stay on one side may be meant to have their own keys, whose writes the healing can lose."""
+        counts = [reads_across(self._run, fault, operations) for fault in self._struck]
+        if None in counts or len(counts) < len(self.hazards):
+            return None
+        if number := sum(filter(None, counts)):
+            return Chances(number)
+        lack = gap("no-read-across-cut", fault=self._struck[0].name)
+        if not any(divides_a_workload(self._run, cut, operations) for cut in self._struck):
+            return Chances(0, gap=lack)
+        remedy = "give the workload few `keys`, or a higher `rate`"
+        return Chances(0, Missing("risk", f"nothing was at risk: {lack}; {remedy}"))
 
     def missing_pods(self, least: int) -> Missing | None:
         """Returns a ground if the final reads have reached fewer pods than a check wants to compare."""
@@ -173,7 +197,7 @@ class Exposure:
         until = max((hazard.until for hazard in hazards), default=-math.inf)
         writes = [o for o in operations if is_acknowledged_write(o)]
         taken = sum(o.end < until for o in writes) if writes else None
-        later = sum((o.failure.time if o.failure else o.end) > since for o in operations)
+        later = sum(span_of(o)[1] > since for o in operations)
         if not self._knows_pods:
             return Risk(taken, later, unsynced_bytes=self._unsynced_bytes())
         struck = {name for hazard in self.hazards for name in hazard.pods}
@@ -276,10 +300,10 @@ class Exposure:
     @cached_property
     def _struck(self) -> list[InjectedFault]:
         """The faults that struck the subject. One that only brings something back harms nothing."""
-        hitting = [fault for fault in fairness.hitting(self._run) if not fault.did("started")]
+        faults = [fault for fault in hitting(self._run) if not fault.did("started")]
         if self._application is None:
-            return fairness.touching_store(self._run, hitting)
-        return [fault for fault in hitting if touch_of(self._run, self._application, fault) == "pods"]
+            return fairness.touching_store(self._run, faults)
+        return [fault for fault in faults if touch_of(self._run, self._application, fault) == "pods"]
 
     def _pods_of(self, fault: InjectedFault) -> frozenset[str]:
         return pods_struck(self._run, self._application, fault) if self._application else frozenset()
@@ -377,7 +401,7 @@ def _final_reads_since(run: Run) -> float:
     # Earlier releases did not keep it. It lies after the last ordinary operation, and shortly before the first read.
     own = [o for o in run.operations if o.workload in run.meta.own_clients]
     first_read = min((o.start for o in own if o.mode == FINAL_MODE), default=-math.inf)
-    ends = (o.failure.time if o.failure else o.end for o in own if o.mode != FINAL_MODE)
+    ends = (span_of(o)[1] for o in own if o.mode != FINAL_MODE)
     last_ordinary = max((end for end in ends if end <= first_read), default=-math.inf)
     return max(_healing_since(run), last_ordinary, first_read - _OPENING)
 

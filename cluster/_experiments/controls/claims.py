@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import math
+from dataclasses import dataclass, replace
 
-from cluster._experiments.checkers.checker import Finding, Verdict
+from cluster._experiments.checkers.application import application_of
+from cluster._experiments.checkers.chances import span_of, times_of_effect
+from cluster._experiments.checkers.checker import CheckOutcome, Finding, Verdict
+from cluster._experiments.checkers.clients.acknowledged import is_write
+from cluster._experiments.checkers.fault_windows import overlaps
 from cluster._experiments.checkers.registry import check_named
 from cluster._experiments.controls.control import AWAIT
 from cluster._experiments.execution.conditions import as_asked
+from cluster._experiments.history.effects import ON_DISKS
 from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Step
 from cluster._experiments.scenario.semantics import walk_steps
+
+_OPPOSITE: dict[CheckOutcome, CheckOutcome] = {"ok": "violated", "violated": "ok", "unknown": "unknown"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,18 +32,44 @@ class Claim:
     number: int | None = None
 
     def finding_in(self, run: Run, verdict: Verdict) -> Finding:
-        """Returns what the claim says in a control run."""
+        """Returns what the claim says in a control run. One that expects a violation fails if there is none."""
         if self.number is None:
             return _finding_of_await(self.check.options["step"], run)
-        return verdict.results[self.number].finding
+        finding = verdict.results[self.number].finding
+        if self.check.expect == "violated":
+            return replace(finding, outcome=_OPPOSITE[finding.outcome])
+        if finding.outcome == "violated" and not _belongs_to_faults(finding, self.check, run):
+            return Finding(self.name, "unknown", f"it failed only outside the time of the faults: {finding.summary}")
+        return finding
+
+
+def _belongs_to_faults(finding: Finding, spec: CheckSpec, run: Run) -> bool:
+    """Returns whether a fault can have caused a violation. A control also breaks what comes before and after them."""
+    needs = check_named(spec.check).needs
+    shown = [run.operations[number] for number in finding.evidence.get("operations", ())]
+    application = application_of(run) if finding.about == "application" else None
+    windows = times_of_effect(run, application)
+    if not needs.clients or not shown or not windows:
+        return True
+    since, until = windows[0][0], windows[-1][1]
+    has_lasting_harm = any(fault.did("ended", "containers ended", *ON_DISKS) for fault in run.strikes)
+    if spec.options.get("during") == "aftermath" or (has_lasting_harm and not needs.requests):
+        until = math.inf
+    if needs.stake == "writes":  # their loss shows only in the final reads
+        return any(o.start < until for o in shown)
+    reads = [o for o in shown if needs.requests or not is_write(o)]
+    return any(overlaps(span_of(o), [(since, until)]) for o in (*reads, max(shown, key=span_of)))
 
 
 def claims(scenario: Scenario, run: Run, verdict: Verdict) -> list[Claim]:
-    """Returns the checks that expect ok, and the awaits that have held after a fault."""
+    """Returns the checks that expect ok, and the awaits that have held after a fault.
+
+    A violation that the scenario expects is a claim too, if it names the mechanisms that bring it about."""
+    expected = ("ok", "violated") if scenario.tests else ("ok",)
     found = []
     names = _numbered([check.check for check in scenario.checks])
     for number, check in enumerate(scenario.checks):
-        if check.expect == "ok" and not check_named(check.check).judges_hits:
+        if check.expect in expected and not check_named(check.check).judges_hits:
             found.append(Claim(names[number], check, verdict.results[number].finding, number))
     awaits = [step for step in walk_steps(scenario.timeline) if step.action == AWAIT]
     names = _numbered([f"{AWAIT} {step.args['condition'].text}" for step in awaits])

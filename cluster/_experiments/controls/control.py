@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from cluster._experiments.scenario.model import Scenario
 
@@ -15,20 +15,15 @@ AWAIT = "await"
 class Control:
     """Its words complete the sentence "It fails `condition`, so this experiment tests `tests`".
 
-    Controls with the same `key` share one run, whose folder has that name. `apply` keeps the checks and the awaits."""
+    Its run's folder is named after its `key`. `apply` keeps the checks and the awaits, and `checks` names those that it
+    is meant to turn red."""
 
     key: str
     condition: str
     tests: str
     apply: Callable[[Scenario], Scenario] = field(compare=False)
-    decides: bool = True
-    """Otherwise the experiment may rightly be about something else, and keeps its verdict if another control fails."""
+    checks: tuple[str, ...] = ()
 
     def folder(self, seed: int) -> str:
         """Returns where its run is recorded, relative to the experiment's folder."""
         return f"controls/{self.key}-{seed}"
-
-
-def switching_off(mechanism: str, condition: str, tests: str) -> Control:
-    """Returns the control that disables one of `scenario.mechanisms.MECHANISMS`."""
-    return Control(mechanism, condition, tests, lambda s: replace(s, disabled=(*s.disabled, mechanism)))

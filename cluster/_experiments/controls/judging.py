@@ -1,24 +1,28 @@
-"""Judges each claim of a green run by its controls, and decides which runs that takes."""
+"""Plays the controls of a green run, and judges its claims by them.
+
+Only a control that the scenario names, under `tests` or as a variant, can change the verdict. Any other may hold
+because the experiment is about something else.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import COULD_NOT_START, Finding, Verdict
 from cluster._experiments.checkers.controlled import ControlResult, ControlRun
-from cluster._experiments.controls.choice import control_of_variant, controllable, controls_of, why_none
+from cluster._experiments.controls import choice
 from cluster._experiments.controls.claims import Claim, claims
 from cluster._experiments.controls.control import Control
-from cluster._experiments.controls.unused import unused_mechanisms
 from cluster._experiments.history.run import Run
-from cluster._experiments.report.controls import predicates
+from cluster._experiments.report.controls import predicate
 from cluster._experiments.scenario.model import Scenario
 
 SIMULATED_SEEDS = 3
 """A control that fails in 9 of 10 seeds thus holds by chance in one experiment of a thousand."""
 _UNCHANGED = Control("unchanged", "with nothing switched off", "", lambda scenario: scenario)
+_NO_CONTROL = "Capstan has none that makes it fail in this run"
 
 Play = Callable[[Control, int], tuple[Run, Verdict]]
 """Makes the run of a control with a seed. It raises UsageError if that run is refused."""
@@ -29,130 +33,119 @@ def unfinished(verdict: Verdict) -> Verdict:
     return _unknown(verdict, "the checks have held, but the control runs did not finish")
 
 
-def controlled(scenario: Scenario, run: Run, green: Verdict, play: Play) -> Verdict:
-    """Plays the controls of a green run, and returns its final verdict."""
-    verdict = with_controls(green, ControlJudge(scenario, run, green, play).results())
-    return replace(verdict, unused=unused_mechanisms(scenario, run, verdict))
-
-
-def with_controls(verdict: Verdict, results: Sequence[ControlResult]) -> Verdict:
-    verdict = replace(verdict, controls=tuple(results))
-    has_failed = _has_failed(verdict, results)
-    lacking = [result for result in results if result.outcome == "untested"]
-    if not has_failed:
-        lacking += [result for result in results if result.outcome == "undecided"]
-    if not lacking:
-        return verdict
-    first = max(lacking, key=lambda result: bool(result.runs))
-    more = f"; and {len(lacking) - 1} more" if lacking[1:] else ""
-    reason = f"{first.check}: it {next(predicates(first, details=False))}{more}"
-    return _unknown(verdict, reason if has_failed else f"no check was shown able to fail; {reason}")
-
-
-def _has_failed(verdict: Verdict, results: Sequence[ControlResult]) -> bool:
-    """Returns whether some check has failed on a control, or in the run itself because the scenario expects that."""
-    is_expected = any(result.expected == "violated" for result in verdict.results)
-    return is_expected or any(result.outcome == "tested" for result in results)
-
-
 def with_controls_of(recorded: Verdict | None, verdict: Verdict) -> Verdict:
     """Returns a new verdict on a recorded run, with what the controls of that run have shown."""
     if recorded is None or verdict.outcome != "holds":
         return verdict
-    if recorded.missing == "control" and not recorded.controls:
-        return unfinished(verdict)
-    return with_controls(replace(verdict, unused=recorded.unused), recorded.controls)
+    verdict = replace(verdict, controls=recorded.controls, unused=recorded.unused)
+    return _unknown(verdict, recorded.reason) if recorded.missing == "control" else verdict
+
+
+def controlled(scenario: Scenario, run: Run, green: Verdict, play: Play) -> Verdict:
+    """Plays the controls of a green run, and returns its final verdict."""
+    judge = ControlJudge(claims(scenario, run, green), run, play)
+    for control in choice.of_named_mechanisms(run):
+        judge.demand(control, of_each=())
+    for control in map(choice.of_variant, scenario.controls):
+        judge.demand(control, of_each=control.checks)
+    for control in () if scenario.tests else choice.of_claims(judge.untested_claims(), run):
+        judge.offer(control)
+    verdict = replace(green, controls=tuple(judge.results("" if scenario.tests else _NO_CONTROL)))
+    if not judge.unmet:
+        return verdict
+    more = f"; and {len(judge.unmet) - 1} more" if judge.unmet[1:] else ""
+    return _unknown(verdict, judge.unmet[0] + more)
 
 
 def _unknown(verdict: Verdict, reason: str) -> Verdict:
     return replace(verdict, outcome="unknown", reason=reason, missing="control", risk=None)
 
 
-def _as_deciding(result: ControlResult) -> ControlResult:
-    if result.outcome != "uncontrolled":
-        return result
-    has_held = all(run.said == "ok" for run in result.runs)
-    return replace(result, outcome="untested" if has_held else "undecided")
-
-
 class ControlJudge:
-    """Plays each control at most once with each seed, however many claims have it."""
+    """Collects what the claims say on each control. `unmet` has a sentence for each demand that was not met."""
 
-    def __init__(self, scenario: Scenario, run: Run, verdict: Verdict, play: Play) -> None:
-        self._scenario = scenario
+    def __init__(self, claims: Sequence[Claim], run: Run, play: Play) -> None:
+        self.unmet: list[str] = []
+        self._claims = claims
         self._run = run
-        self._verdict = verdict
         self._play = play
-        self._claims = claims(scenario, run, verdict)
-        self._found: dict[tuple[str, int], dict[str, Finding]] = {}
-        self._refused: set[str] = set()
+        self._runs: dict[str, list[ControlRun]] = {claim.name: [] for claim in claims}
+        self._played: dict[tuple[str, int], dict[str, ControlRun]] = {}
 
-    def results(self) -> list[ControlResult]:
-        """A claim whose mechanism had no work, or whose controls do not decide, passes only beside one that fails."""
-        results = [self._result(claim) for claim in self._claims]
-        if _has_failed(self._verdict, results):
-            return results
-        due = controllable(self._claims, self._scenario, self._run)
-        due.update(result.check for result in results if result.runs)
-        return [_as_deciding(result) if result.check in due else result for result in results]
+    def demand(self, control: Control, of_each: Sequence[str]) -> None:
+        """Plays a control on which each of these checks has to fail, or any claim if it names none."""
+        groups = [[claim] for claim in self._claims if claim.check.check in of_each]
+        if not self._claims:
+            self.unmet.append(f"no check or await could fail {control.condition}")
+            return
+        shown: dict[str, ControlRun] = {}
+        for group in groups or [list(self._claims)]:
+            runs = self._until_failure(control, [claim.name for claim in group])
+            failed = {name: run for name, run in runs.items() if run.said == "violated"}
+            shown |= failed or runs
+            if not failed:
+                closest = max(runs, key=lambda name: runs[name].said == "unknown")
+                self.unmet.append(f"{closest}: it {predicate(runs[closest])}")
+        self._keep(control, shown)
 
-    def _result(self, claim: Claim) -> ControlResult:
-        variants = self._scenario.controls
-        named = [control_of_variant(each) for each in variants if claim.check.check in each.checks]
-        general = [control_of_variant(each) for each in variants if not each.checks]
-        own = named + [control for control in general if self._is_meant_for(control, claim)]
-        defaults = controls_of(claim, self._scenario, self._run)
-        controls = own + [control for control in defaults if not (own and control.decides)]
-        if not controls:  # that it holds on the variant of another check says nothing about what the experiment tests
-            controls = [replace(control, tests="", decides=False) for control in general]
-        runs = tuple(self._try(control, claim) for control in controls)
-        if any(run.said == "violated" for run in runs):
-            return ControlResult(claim.name, "tested", runs)
-        said = {run.said for control, run in zip(controls, runs, strict=True) if control.decides}
-        if not said:
-            return ControlResult(claim.name, "uncontrolled", runs, why_none(claim, self._scenario, self._run))
-        return ControlResult(claim.name, "untested" if said == {"ok"} else "undecided", runs)
+    def offer(self, control: Control) -> None:
+        """Plays a control once. It counts only for the claims that fail on it."""
+        self._keep(control, {})
 
-    def _is_meant_for(self, variant: Control, claim: Claim) -> bool:
-        """A variant that names no checks is meant for those that it turns red, or for all if there are none."""
-        failed = [each.name for each in self._claims if self._try(variant, each).said == "violated"]
-        return claim.name in failed or not failed
+    def untested_claims(self) -> list[Claim]:
+        """Returns those of which no control has said anything yet."""
+        return [claim for claim in self._claims if not any(run.tests for run in self._runs[claim.name])]
 
-    def _try(self, control: Control, claim: Claim) -> ControlRun:
-        seed, finding = self._deciding_run(control, claim)
-        words = control.key, control.condition, control.tests
-        folder = "" if control.key in self._refused else control.folder(seed)
-        return ControlRun(*words, finding.outcome, finding.summary, seed, folder)
+    def results(self, reason: str) -> Iterator[ControlResult]:
+        """Yields the result of each claim. Those that no control has spoken of get the `reason`."""
+        for name, runs in self._runs.items():
+            said = {run.said for run in runs if run.tests}
+            if "violated" in said:
+                yield ControlResult(name, "tested", tuple(runs))
+            elif said:
+                yield ControlResult(name, "untested" if "ok" in said else "undecided", tuple(runs))
+            else:
+                yield ControlResult(name, "uncontrolled", tuple(runs), reason)
 
-    def _deciding_run(self, control: Control, claim: Claim) -> tuple[int, Finding]:
-        """Returns the seed with which the claim has failed, or else the experiment's own, and the finding there."""
+    def _keep(self, control: Control, shown: dict[str, ControlRun]) -> None:
+        """That any other claim has not failed says nothing about what the experiment tests."""
+        for name, run in self._played_with(control, self._run.meta.seed).items():
+            other = run if run.said == "violated" else replace(run, tests="")
+            self._runs[name].append(shown.get(name, other))
+
+    def _until_failure(self, control: Control, names: Sequence[str]) -> dict[str, ControlRun]:
+        """Returns what these claims say with the first seed with which one fails, or else with the experiment's own."""
         first = self._run.meta.seed
-        finding = self._finding(control, first, claim)
-        if finding.outcome != "ok" or self._run.meta.world != "sim":
-            return first, finding
+        own = {name: self._played_with(control, first)[name] for name in names}
+        said = {run.said for run in own.values()}
+        if "violated" in said or self._run.meta.world != "sim" or not own[names[0]].folder:
+            return own
         for seed in range(first + 1, first + SIMULATED_SEEDS):
-            again = self._finding(control, seed, claim)
-            if again.outcome != "violated":
-                continue
-            if self._finding(_UNCHANGED, seed, claim).outcome == "violated":
-                return seed, Finding(claim.name, "unknown", f"with seed {seed} it fails even without the control")
-            return seed, again
-        return first, finding
+            runs = self._played_with(control, seed)
+            failed = [name for name in names if runs[name].said == "violated"]
+            due = {name: runs[name] for name in failed if self._played_with(_UNCHANGED, seed)[name].said == "ok"}
+            if due:
+                return due
+        return own
 
-    def _finding(self, control: Control, seed: int, claim: Claim) -> Finding:
-        if (control.key, seed) not in self._found:
-            self._found[control.key, seed] = self._findings(control, seed)
-        return self._found[control.key, seed][claim.name]
+    def _played_with(self, control: Control, seed: int) -> dict[str, ControlRun]:
+        if (control.key, seed) not in self._played:
+            folder = control.folder(seed)
+            try:
+                findings = self._findings(*self._play(control, seed))
+            except UsageError as error:
+                folder, findings = "", self._all_unknown(f"{COULD_NOT_START}: {error.args[0]}")
+            words = control.key, control.condition, control.tests
+            runs = {
+                name: ControlRun(*words, each.outcome, each.summary, seed, folder) for name, each in findings.items()
+            }
+            self._played[control.key, seed] = runs
+        return self._played[control.key, seed]
 
-    def _findings(self, control: Control, seed: int) -> dict[str, Finding]:
-        try:
-            run, verdict = self._play(control, seed)
-        except UsageError as error:
-            self._refused.add(control.key)
-            return self._all_unknown(f"{COULD_NOT_START}: {error.args[0]}")
-        found = {claim.name: claim.finding_in(run, verdict) for claim in self._claims}
+    def _findings(self, run: Run, verdict: Verdict) -> dict[str, Finding]:
         if verdict.could_not_start:
             return self._all_unknown(verdict.reason)
+        found = {claim.name: claim.finding_in(run, verdict) for claim in self._claims}
         if run.meta.complete:
             return found
         failed = {name: finding for name, finding in found.items() if finding.outcome == "violated"}

@@ -373,6 +373,8 @@ class Runner:
             untraced=self.log.traffic.untraced,
             api_workloads=tuple(each.name or each.type for each in scenario.workloads if each.type == "objects"),
             application=scenario.application,
+            tests=scenario.tests,
+            replaced=tuple(context.spec.replace),
             real_images=scenario.real_images,
             acts_for_pods=any(each.type == "lock" and each.options.get("pods") for each in scenario.workloads),
             startup=scenario.shape.startup,

@@ -109,6 +109,10 @@ class Meta:
     """A sentence for each call in their files that a seed cannot repeat."""
     in_gym_round: bool = False
     """Whether the cluster was in a round of the gym, whose incident no explanation may give away."""
+    tests: tuple[str, ...] = ()
+    """The mechanisms that the scenario means to test."""
+    replaced: tuple[str, ...] = ()
+    """The components and hosts for which another program has run."""
 
 
 @dataclass(frozen=True)

@@ -7,18 +7,18 @@ from pathlib import Path
 
 from cluster._base.printable import printable
 from cluster._experiments.checkers.checker import Risk, Verdict
-from cluster._experiments.checkers.fairness import hitting
-from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.fault_windows import fault_end, hitting
+from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.measured import measured
 from cluster._experiments.report.stresses import shortfalls
-from cluster._experiments.report.verdict import painted, power_cuts, tag
+from cluster._experiments.report.verdict import painted, power_cuts, tag, untouched
 
 _MOST_WORDS = 80
 _LONGEST_FAULT = 160
 _LINES = """{title}
-{faults} {pods} {stress} {checks} {finding}
+{faults} {untouched} {pods} {stress} {checks} {finding}
 {measured} {stale} {syncs}
 {unreal}
 {first_gap}
@@ -27,7 +27,8 @@ _LINES = """{title}
 
 
 def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> str:
-    gaps = [[f"Not tested: {gap}.", f"`--details` explains the gap {gap.key}."] for gap in verdict.gaps]
+    doubts = (gap for gap in verdict.gaps if gap.key not in UNTOUCHED)
+    gaps = [[f"Not tested: {gap}.", f"`--details` explains the gap {gap.key}."] for gap in doubts]
     first_gap, second_gap, *_ = *gaps, [""], [""]
     title, subject = run.meta.title or run.meta.scenario, tag(verdict.subject)
     stale = sum(o.mode == "serializable" and o.kind == "read" and o.outcome == "ok" for o in run.operations)
@@ -38,6 +39,7 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "more": [f"`--details` shows {counted(len(gaps) - 2, 'more gap')}." if len(gaps) > 2 else ""],
         "first_gap": first_gap,
         "second_gap": second_gap,
+        "untouched": [untouched(verdict), "Some application was not touched." if untouched(verdict) else ""],
         "checks": _checks(verdict),
         "title": [title + subject, run.meta.scenario + subject, ""],
         "stress": [next(shortfalls(run), ""), ""],

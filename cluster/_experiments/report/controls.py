@@ -2,35 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from cluster._experiments.checkers.checker import Verdict
-from cluster._experiments.checkers.controlled import ControlResult
-
-_MOST_UNUSED = 3
+from cluster._experiments.checkers.controlled import ControlRun
 
 
 def control_lines(verdict: Verdict, *, details: bool = True) -> list[str]:
-    """Begins with the mechanisms that had no work. Checks with the same sentence share a line."""
-    unused = verdict.unused if details else verdict.unused[:_MOST_UNUSED]
-    lines = [f"This experiment does not test {each.name} ({each.reason})." for each in unused]
+    """Checks with the same sentence share a line, and so do those without a control."""
     groups: dict[str, list[str]] = {}
-    for result in sorted(verdict.controls, key=lambda result: not result.runs):
-        for text in predicates(result, details=details):
+    for result in verdict.controls:
+        for run in (run for run in result.runs if run.tests):
+            text = predicate(run, details=details)
             groups.setdefault(text, []).append(result.check)
-    return lines + [f"{', '.join(names)}: {'Each' if names[1:] else 'It'} {text}." for text, names in groups.items()]
+    lines = [f"{', '.join(names)}: {'Each' if names[1:] else 'It'} {text}." for text, names in groups.items()]
+    if rest := [result.check for result in verdict.controls if result.reason]:
+        these = "these fail" if rest[1:] else "it fail"
+        lines.append(f"{', '.join(rest)}: Capstan has no control that makes {these} here, so the verdict stays.")
+    return lines
 
 
-def predicates(result: ControlResult, *, details: bool = True) -> Iterator[str]:
-    """Yields the sentences about a check, without their subjects and full stops."""
-    if not result.runs:
-        yield f"had no control, because {result.reason}"
-    holds = "also holds" if result.outcome == "untested" else "still holds"
-    for run in result.runs:
-        if run.said == "violated":
-            yield f"fails {run.condition}, so this experiment tests {run.tests}"
-        elif run.said == "ok":
-            yield f"{holds} {run.condition}" + (f", so this experiment does not test {run.tests}" if run.tests else "")
-        else:
-            why = run.summary if details or not run.folder else f"see {run.folder}"
-            yield f"could not be judged {run.condition}, which proves nothing ({why})"
+def predicate(run: ControlRun, *, details: bool = True) -> str:
+    """Returns the sentence about a check, without its subject and full stop."""
+    if run.said == "violated":
+        return f"fails {run.condition}, so this experiment tests {run.tests}"
+    if run.said == "ok":
+        return f"also holds {run.condition}, so this experiment does not test {run.tests}"
+    why = run.summary if details or not run.folder else f"see {run.folder}"
+    return f"could not be judged {run.condition}, which proves nothing ({why})"

@@ -13,7 +13,7 @@ from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.explanation import explanation_lines
-from cluster._experiments.report.verdict import at_risk, could_not_start, limits, outcome_word
+from cluster._experiments.report.verdict import could_not_start, exposure, limits, outcome_word
 
 _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that XML 1.0 cannot contain, not even as references."""
@@ -72,7 +72,7 @@ def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
         "complete": "true" if meta.complete else "false",
     }
     optional = {"runtime": verdict.runtime, "subject": verdict.subject, "untested": "; ".join(verdict.untested)}
-    optional["atRisk"] = at_risk(verdict.risk)
+    optional["atRisk"] = exposure(verdict)
     optional["podNetwork"] = "" if meta.pod_network == LOOPBACK else meta.pod_network
     found |= {name: value for name, value in optional.items() if value}
     for check, judged in _by_name(verdict).items():

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
+from cluster._experiments.checkers.chances import time_of_effect
 from cluster._experiments.checkers.clients.acknowledged import is_write
 from cluster._experiments.checkers.clients.requests import (
     Request,
@@ -13,8 +14,7 @@ from cluster._experiments.checkers.clients.requests import (
     requests_of,
     workload_of,
 )
-from cluster._experiments.checkers.fairness import hitting, time_of_effect
-from cluster._experiments.checkers.fault_windows import counted_windows, in_any_window
+from cluster._experiments.checkers.fault_windows import counted_windows, hitting, in_any_window
 from cluster._experiments.checkers.numbers import counted, duration
 from cluster._experiments.history.run import Run
 

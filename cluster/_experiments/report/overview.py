@@ -19,7 +19,7 @@ from cluster._experiments.checkers.numbers import counted, percent
 from cluster._experiments.checkers.object_checks import Object, observer_events
 from cluster._experiments.checkers.observation import observation_of
 from cluster._experiments.history.run import Run
-from cluster._experiments.report.explanation import services
+from cluster._experiments.history.services import ServiceHistory, has_endpoints, histories
 from cluster._experiments.report.explanation.scope import SYSTEM, scope_of
 from cluster._experiments.report.federation import clusters_of
 from cluster._experiments.report.latency import OUTCOMES, width_for
@@ -113,9 +113,9 @@ def overview_of(run: Run) -> Overview:
     gauges, blind = list[Gauge](), False
     parts = clusters_of(run) if run.members else {HUB: run}
     for name, part in parts.items():
-        if any(services.has_endpoints(event.object) for event in observer_events(part, "Service")):
+        if any(has_endpoints(event.object) for event in observer_events(part, "Service")):
             seen = observation_of(part)
-            gauges += _endpoints(part, name, services.histories(seen.events))
+            gauges += _endpoints(part, name, histories(seen.events))
             blind |= any(gap.kind == "EndpointSlice" for gap in seen.gaps)
     if not gauges:
         gauges = [gauge for name, part in parts.items() for gauge in _pods_and_nodes(part, name)]
@@ -153,7 +153,7 @@ def _workloads(run: Run) -> tuple[list[float], list[Answers]]:
     return [*(since + n * width for n in range(count)), since + span], found
 
 
-def _endpoints(run: Run, cluster: str, histories: Sequence[services.ServiceHistory]) -> Iterator[Gauge]:
+def _endpoints(run: Run, cluster: str, histories: Sequence[ServiceHistory]) -> Iterator[Gauge]:
     """A Service that never had an endpoint, such as a hub's template, has a row only if the application needed it."""
     scope = scope_of(run, histories)
     for history in scope.services:

@@ -45,7 +45,7 @@ from cluster._experiments.report.excerpt import excerpt_of, without_routine
 from cluster._experiments.report.explanation import Section, explain, violation_times
 from cluster._experiments.report.explanation.scope import asks_application
 from cluster._experiments.report.overview import overview_of
-from cluster._experiments.report.verdict import at_risk, could_not_start, outcome_word, reason, runtime_text
+from cluster._experiments.report.verdict import could_not_start, exposure, outcome_word, reason, runtime_text
 
 __all__ = ["Limits", "render_report"]
 
@@ -177,7 +177,7 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
         "reason": reason(verdict),
         "subject": verdict.subject,
         "untested": verdict.untested,
-        "at_risk": at_risk(verdict.risk),
+        "at_risk": exposure(verdict),
         "controls": control_lines(verdict),
         "control_folders": sorted({each.folder for result in verdict.controls for each in result.runs} - {""}),
         "caveats": verdict.caveats,

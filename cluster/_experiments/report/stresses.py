@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from cluster._experiments.checkers.fairness import hitting
-from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.numbers import duration
 from cluster._experiments.history.run import Run
 from cluster._experiments.why.shortages import victims

@@ -17,6 +17,7 @@ from cluster._experiments.checkers.clients.requests import (
     longest_silence,
     requests_of,
 )
+from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.numbers import counted, percent
 from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
@@ -27,7 +28,7 @@ from cluster._experiments.report.fault_bands import fault_bands
 from cluster._experiments.report.measured import share_answered
 from cluster._experiments.report.page import downgrade_incomplete
 from cluster._experiments.report.stresses import shortfalls
-from cluster._experiments.report.verdict import at_risk, outcome_word, painted, reason, runtime_text, tag
+from cluster._experiments.report.verdict import exposure, outcome_word, painted, reason, runtime_text, tag
 from cluster._world.journal import JOURNAL_SPOOLING
 
 SENTENCES = 4
@@ -48,9 +49,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     engine = "" if verdict.about in ("application", "added") else f"engine {meta.engine}, "
     network = "" if meta.pod_network == LOOPBACK else f"pod network {meta.pod_network}, "
     head = [f"{meta.world}, seed {meta.seed}, {engine}{network}{meta.seconds:.1f} s, {len(run.records):,} records"]
-    if verdict.risk and verdict.outcome == "holds":
-        head.insert(0, at_risk(verdict.risk))
-    head[:0] = [*_hints(run, verdict), *(f"not tested: {gap} [{gap.key}]" for gap in verdict.gaps)]
+    head[:0] = [*_hints(run, verdict), *_limits(verdict)]
     if meta.programs:
         lease = max(
             (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0
@@ -102,6 +101,13 @@ def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
     return [f"  {m.time:.1f} s  {m.outcome}: {m.text}{tag(subject)}" for m, subject in failed]
 
 
+def _limits(verdict: Verdict) -> list[str]:
+    """Returns what the run has not tested, and what its faults have spared or put at risk."""
+    lines = [f"not tested: {gap} [{gap.key}]" for gap in verdict.gaps if gap.key not in UNTOUCHED]
+    exposed = exposure(verdict)
+    return [*lines, exposed] if exposed else lines
+
+
 def _checks(judged: Sequence[CheckResult], colour: bool) -> list[str]:
     width = max((len(j.finding.check) for j in judged), default=0)
     lines = []
@@ -111,6 +117,8 @@ def _checks(judged: Sequence[CheckResult], colour: bool) -> list[str]:
         word = painted(finding.outcome, f"{finding.outcome:<8}", colour)
         seen = f" (up to revision {finding.revision})" if finding.revision else ""
         lines.append(f"  {word}  " + printable(f"{finding.check:<{width}}  {finding.sentence}{seen}{expected}"))
+        if finding.chances:
+            lines.append(f"            It had {counted(finding.chances, 'chance')} to fail.")
         if not j.as_expected:
             lines += [
                 printable(f"            {sentence}")

@@ -13,8 +13,8 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Risk, Verdict
-from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun, UnusedMechanism
-from cluster._experiments.checkers.gaps import WORDS, gap
+from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun
+from cluster._experiments.checkers.gaps import UNTOUCHED, WORDS, gap
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.power import VolumeLoss
 
@@ -23,7 +23,7 @@ OUTCOMES = ("holds", "violated", "unknown")
 CHECK_OUTCOMES = ("ok", "violated", "unknown")
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
-_FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
+_FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision", "chances")
 _SUBJECT = ("subject", "about", "missing", "stand_in")
 _JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
 _OPTIONAL = ("runtime", "caveats", "untested", "gaps", "losses", "controls", "unused", "risk")
@@ -43,7 +43,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     optional: dict[str, Any]
     optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
     optional["controls"] = [plain(asdict(result)) for result in verdict.controls]
-    optional["unused"] = list(map(asdict, verdict.unused))
+    optional["unused"] = list(verdict.unused)
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
     optional["gaps"] = list(map(asdict, verdict.gaps))
     optional["risk"] = verdict.risk and asdict(verdict.risk)
@@ -94,6 +94,17 @@ def painted(outcome: str, text: str, colour: bool) -> str:
     return f"\x1b[1;{_COLOURS[outcome]}m{text}\x1b[0m" if colour else text
 
 
+def untouched(verdict: Verdict) -> str:
+    """Returns a sentence for each application whose pods the faults have spared."""
+    spared = (str(each) for each in verdict.gaps if each.key in UNTOUCHED)
+    return " ".join(f"{text[0].upper()}{text[1:]}." for text in spared)
+
+
+def exposure(verdict: Verdict) -> str:
+    """Returns the sentences on what the faults have spared, and on what they could have harmed."""
+    return f"{untouched(verdict)} {at_risk(verdict.risk)}".strip()
+
+
 def at_risk(risk: Risk | None) -> str:
     """Returns a sentence for each of the main counts of what the faults could have harmed, or "" for None."""
     if risk is None:
@@ -141,7 +152,7 @@ def _judged(judged: CheckResult) -> dict[str, Any]:
         "because": [str(sentence) for sentence in finding.because],
         "figures": {str(name): plain(value) for name, value in finding.figures.items()},
         "evidence": plain(finding.evidence),
-    } | ({"revision": finding.revision} if finding.revision else {})
+    } | {name: count for name in ("revision", "chances") if (count := getattr(finding, name))}
 
 
 def plain(value: Any) -> Any:
@@ -187,7 +198,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
         subject["missing"] = "start"  # earlier releases said it only in words
     more = {"untested": untested, "losses": _rows(fields, "losses", _read_loss, place), **subject}
     more["controls"] = _rows(fields, "controls", lambda row: _read_control(row, f"{place}: controls"), place)
-    more["unused"] = _rows(fields, "unused", lambda row: UnusedMechanism(**row), place)
+    more["unused"] = _rows(fields, "unused", lambda row: {**row}, place)
     gaps = _rows(fields, "gaps", lambda row: gap(str(row["key"]), **row["facts"]), place)
     more["gaps"] = tuple(each for each in gaps if each.key in WORDS)  # `untested` has those of other releases too
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
@@ -245,6 +256,7 @@ def _read_judged(data: Any, place: str) -> CheckResult:
         evidence=_object(fields.get("evidence") or {}, f"{place}.evidence"),
         figures={k: v for k, v in _object(fields.get("figures") or {}, f"{place}.figures").items() if v is not None},
         revision=revision if type(revision := fields.get("revision")) is int else 0,
+        chances=chances if type(chances := fields.get("chances")) is int else None,
         **_read_subject(fields, place),
     )
     expected = _word(fields, "expected", CHECK_OUTCOMES, place)

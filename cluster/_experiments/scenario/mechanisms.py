@@ -1,4 +1,4 @@
-"""The mechanisms that a control run can switch off. A component asks for one with `Host.is_disabled`."""
+"""The mechanisms that a scenario can test and switch off. A component asks for one with `Host.is_disabled`."""
 
 from __future__ import annotations
 

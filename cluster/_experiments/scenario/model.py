@@ -371,6 +371,8 @@ class Scenario:
     controls: tuple[Variant, ...] = ()
     warm_up: tuple[Step, ...] = ()
     """Entries without faults, which run between the steady state and the start of the clients."""
+    tests: tuple[str, ...] = ()
+    """The mechanisms that it means to test, each of which must have had work."""
 
     @property
     def entries(self) -> tuple[Step, ...]:

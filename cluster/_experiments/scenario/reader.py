@@ -112,7 +112,9 @@ def _read_part(part: YamlPart, reading: ParseContext, addons: tuple[str, ...]) -
         more = [name for name in addons if name not in shape.addons and (name != "dns" or shape.dns is not False)]
         scenario = replace(scenario, shape=replace(shape, addons=(*shape.addons, *more)))
     if "disabled" in given:
-        scenario = replace(scenario, disabled=variants.read_disabled(given["disabled"], reading))
+        scenario = replace(scenario, disabled=variants.read_mechanisms("disabled", given["disabled"], reading))
+    if "tests" in given:
+        scenario = replace(scenario, tests=variants.read_mechanisms("tests", given["tests"], reading))
     if "controls" in given:
         scenario = replace(scenario, controls=variants.read(given["controls"], scenario, reading))
     semantics.validate_scenario(scenario, part, reading)

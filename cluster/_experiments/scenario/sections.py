@@ -41,6 +41,7 @@ TOP: Mapping[str, FieldSpec] = {
     "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
     "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
+    "tests": FieldSpec("words", "mechanisms that it tests; the verdict is unknown if one of them had no work", ()),
     "controls": FieldSpec("variants", "broken variants on which checks must fail, for `run --control`", ()),
     "disabled": FieldSpec("words", "mechanisms that are switched off after the steady state, as in a control run", ()),
     "application": FieldSpec("text", "labels of pods that belong to the judged application if they connect to it", ""),

@@ -26,9 +26,9 @@ _Problem = tuple[str, str, str]
 """A field, what is wrong with it, and the remedy."""
 
 
-def read_disabled(part: YamlPart, reading: ParseContext) -> tuple[str, ...]:
-    found = fields.parse_field(_DISABLED, part, reading)
-    return () if found is fields.INVALID else tuple(found)
+def read_mechanisms(field: str, part: YamlPart, reading: ParseContext) -> tuple[str, ...]:
+    found = fields.parse_field(replace(TOP[field], choices=tuple(MECHANISMS)), part, reading)
+    return () if found is fields.INVALID else tuple(dict.fromkeys(found))
 
 
 def read(part: YamlPart, scenario: Scenario, reading: ParseContext) -> tuple[Variant, ...]:

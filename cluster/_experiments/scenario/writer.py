@@ -93,7 +93,7 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     if scenario.settle != TOP["settle"].default:
         result["settle"] = format_duration(scenario.settle)
     result["checks"] = [_check(c) for c in scenario.checks]
-    result |= _fields(TOP, {"controls": scenario.controls, "disabled": scenario.disabled})
+    result |= _fields(TOP, {"tests": scenario.tests, "controls": scenario.controls, "disabled": scenario.disabled})
     if scenario.application:
         result["application"] = scenario.application
     if scenario.stand_ins:

@@ -212,6 +212,6 @@ CHECKS: Mapping[str, Check] = {
             "share": Option("share", "the greatest share of reads that may be stale"),
         },
         about="store",
-        needs=Needs(clients=("register",)),
+        needs=Needs(clients=("register",), across_cuts=True),
     )
 }

@@ -254,7 +254,7 @@ CHECKS: Mapping[str, Check] = {
         ("operations",),
         OPTIONS,
         about="store",
-        needs=Needs(clients=("register",)),
+        needs=Needs(clients=("register",), across_cuts=True),
         vary=_vary,
     )
 }

@@ -158,7 +158,7 @@ def _replay(scenario: Scenario, step: Step, judges: Sequence[CheckSpec]) -> str:
     again = replace(scenario, name="replay", title=f"{scenario.title}: one state again", teaches="", nemesis=None)
     seconds = minimum_duration(timeline) + 1.0
     return writer.dump(
-        replace(again, timeline=timeline, seconds=seconds, checks=checks, controls=(), states_folder=True)
+        replace(again, timeline=timeline, seconds=seconds, checks=checks, controls=(), tests=(), states_folder=True)
     )
 
 

@@ -21,12 +21,12 @@ from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.history.record import FailureKind, Operation
 from cluster._experiments.history.run import InjectedFault, Run
+from cluster._experiments.history.services import ServiceHistory, Span, histories
 from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation import faults, own_clients, pods, services
 from cluster._experiments.report.explanation.reasons import Reasons
 from cluster._experiments.report.explanation.scope import Scope, is_of_application, scope_of
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
-from cluster._experiments.report.explanation.services import ServiceHistory
 from cluster._experiments.report.templates import some_of
 from cluster._experiments.why.answer import Answer
 from cluster._experiments.why.exhaustion import is_exhaustion
@@ -69,9 +69,9 @@ def outages(run: Run) -> list[Section]:
     if not found:
         return []
     seen = observation_of(run)
-    histories = services.histories(seen.events)
+    known = histories(seen.events)
     reasons = Reasons(run)
-    explained = [_explain(run, outage, seen, histories, reasons) for outage in found[:MAX_OUTAGES]]
+    explained = [_explain(run, outage, seen, known, reasons) for outage in found[:MAX_OUTAGES]]
     if rest := found[MAX_OUTAGES:]:
         since, until = min(outage.since for outage in rest), max(outage.until for outage in rest)
         count = counted(sum(len(outage.failed) for outage in rest), "request")
@@ -256,7 +256,7 @@ def _services(outage: Outage, scope: Scope, objects: ObjectCache, *, never: bool
         yield "The observer missed changes of endpoints in that time, so there may have been more."
 
 
-def _without_endpoints(outage: Outage, key: str, spans: Sequence[services.Span], proven: bool) -> Iterator[str]:
+def _without_endpoints(outage: Outage, key: str, spans: Sequence[Span], proven: bool) -> Iterator[str]:
     """Describes the times in which the Service had no ready endpoint. `proven` means that the clients asked this
     Service, and that the observer missed nothing."""
     for span in spans:
@@ -272,7 +272,7 @@ def _without_endpoints(outage: Outage, key: str, spans: Sequence[services.Span],
             yield f"{SAME_TIME} {fact}."
 
 
-def _empty_spans(outage: Outage, history: ServiceHistory, *, is_asked: bool) -> list[services.Span]:
+def _empty_spans(outage: Outage, history: ServiceHistory, *, is_asked: bool) -> list[Span]:
     """Returns the times without an endpoint that overlap the outage. One that had lasted a while when requests were
     still answered cannot have begun the outage, unless they went to this very Service through a stale proxy."""
     answered = [r.start for r in outage.requests if r.outcome == "ok" and r.start < outage.since]

@@ -14,6 +14,7 @@ from cluster._experiments.checkers.object_checks import observer_events
 from cluster._experiments.checkers.registry import check_named
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import ContainerLog, Run
+from cluster._experiments.history.services import histories
 from cluster._experiments.report.availability import StalenessIndex
 from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.explanation import faults, pods, services
@@ -61,7 +62,7 @@ def _failed_final_reads(run: Run, workload: str) -> str:
 def _ways_to_the_system(run: Run) -> list[str]:
     """Returns the mistakes of all Services, since only the client's program knows which of them it asks."""
     events = list(observer_events(run))
-    known, objects = services.histories(events), pods.objects_at(events, run.meta.seconds)
+    known, objects = histories(events), pods.objects_at(events, run.meta.seconds)
     own = [each for key, each in sorted(objects.by_kind("Service").items()) if not key.startswith("kube-system/")]
     mistakes = [sentence for service in own for sentence in services.mistakes(service, objects)]
     advice = f"Check the client's command, and the host, port and password that it uses. {services.listing(known)}"

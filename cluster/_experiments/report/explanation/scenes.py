@@ -15,6 +15,7 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.grounds import OF_PODS
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, observer_events
 from cluster._experiments.history.run import Run, TimelineEvent
+from cluster._experiments.history.services import histories
 from cluster._experiments.report.explanation import faults, own_clients, pods, services
 from cluster._experiments.report.explanation.reasons import Reasons
 from cluster._experiments.report.explanation.scope import Scope, around, scope_of
@@ -55,7 +56,7 @@ def last_scene(run: Run, verdict: Verdict, time: float | None) -> list[Section]:
     if verdict.about == "store":
         return []
     title = "What was seen at " + ("the end of the run" if time is None else f"{time:.1f} s")
-    scope = scope_of(run, services.histories(observer_events(run))) if verdict.about == "application" else Scope()
+    scope = scope_of(run, histories(observer_events(run))) if verdict.about == "application" else Scope()
     scene = _scene(run, title, run.meta.seconds if time is None else time, (), scope)
     return [scene] if scene.sentences else []
 

@@ -9,7 +9,7 @@ from cluster._experiments.checkers.application import Application, application_o
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
-from cluster._experiments.report.explanation.services import ServiceHistory
+from cluster._experiments.history.services import ServiceHistory
 
 SYSTEM = "kube-system"
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.checkers.application import application_of, faults_touching
+from cluster._experiments.checkers.application import application_of, touch_of
 from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.fault_windows import add_causes
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
@@ -125,7 +125,7 @@ def test_an_ok_needs_a_fault_that_touched_the_application_or_named_the_control_p
 ):
     case = shop(struck)
     verdict = evaluate(case, [AVAILABLE, LINEARIZABLE])
-    assert faults_touching(case, application_of(case)) == (struck,) * touches
+    assert bool(touch_of(case, application_of(case), struck)) is touches
     assert (verdict.outcome, verdict.missing) == (outcome, "touch" * (outcome == "unknown"))
     assert gap_keys(verdict) == (("no-pod-touched",) if untested is None else untested)
     assert outcomes(shop(struck, found=7))[1] == "violated"
@@ -163,10 +163,12 @@ def change(kind, name, time=3, revision=0):
 
 
 def test_what_no_request_can_have_noticed_is_not_tested():
-    assert untested(shop(strike("pause", 5, 7, "pod/default/db-0"))) == ("no-request-during-fault",)
-    assert untested(shop(strike("restart", 5, 7, "pod/default/db-0"))) == ()
-    late = shop(moments=change("StatefulSet", "default/db", time=10))
-    assert untested(late) == ("no-request-after-change",)
+    unnoticed, noticed = strike("pause", 5, 7, "pod/default/db-0"), strike("restart", 5, 7, "pod/default/db-0")
+    assert untested(shop(noticed)) == ()
+    assert untested(shop(unnoticed, noticed)) == ("no-request-during-fault",)
+    for case in (shop(unnoticed), shop(moments=change("StatefulSet", "default/db", time=10))):
+        verdict = evaluate(case, [AVAILABLE])
+        assert (verdict.outcome, verdict.missing) == ("unknown", "risk")
 
 
 def test_a_write_after_which_no_pod_changed_has_touched_none():
@@ -315,10 +317,12 @@ def test_every_line_of_a_verdict_names_its_subject():
     first, *lines = summary(case, verdict).splitlines()
     assert first.endswith("[application web]")
     assert gap_keys(verdict) == ("no-pod-touched", NO_DATA, "store-untouched")
-    for subject, line in zip(("application web", "Capstan's store", "the cluster"), lines[4:], strict=False):
+    assert lines[2] == "No pod of the application was touched."
+    of_checks = [line for line in lines if line.startswith("  ok")]
+    for subject, line in zip(("application web", "Capstan's store", "the cluster"), of_checks, strict=True):
         assert f"  {subject}: " in line
         assert f"ok: {subject}: " in junit(case, verdict)
-    assert "not tested: no pod of the application was touched" in junit(case, verdict)
+    assert "No pod of the application was touched." in junit(case, verdict)
     assert to_data(from_data(to_data(verdict))) == to_data(verdict)
     assert from_data(to_data(verdict)).gaps == verdict.gaps
 

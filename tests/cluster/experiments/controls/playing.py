@@ -1,10 +1,13 @@
 """Plays a scenario and its controls in the simulator."""
 
 import textwrap
+from dataclasses import replace
 from pathlib import Path
 
 from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.controls.choice import controls_of
+from cluster._experiments.checkers.work.mechanisms import WORK
+from cluster._experiments.controls import choice, judging
+from cluster._experiments.controls.catalogue import CONTROLS
 from cluster._experiments.controls.claims import claims
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import files
@@ -25,15 +28,42 @@ def play(scenario, seed):
 
 
 def outcomes(given, seed=0):
-    """Returns {claim: {key of a control: "violated", "ok" or "unknown"}} for a scenario, which itself must hold."""
+    """Returns {claim: {key of a control: "violated", "ok" or "unknown"}} for a scenario, which itself must hold.
+
+    The controls of a claim end with the first on which it fails."""
     scenario = load(given)
     run, verdict = play(scenario, seed)
     assert verdict.outcome == "holds", verdict.reason
     played, found = {}, {}
     for claim in claims(scenario, run, verdict):
         found[claim.name] = {}
-        for control in controls_of(claim, scenario, run):
+        for control in choice.of_claims([claim], run):
+            if "violated" in found[claim.name].values():
+                break
             if control.key not in played:
                 played[control.key] = play(control.apply(scenario), seed)
             found[claim.name][control.key] = claim.finding_in(*played[control.key]).outcome
     return found
+
+
+def naming(given, *mechanisms):
+    return replace(load(given), tests=mechanisms)
+
+
+def with_controls(given, seed=0):
+    """Returns the verdict that `run --control` gives."""
+    scenario = load(given)
+    run, verdict = play(scenario, seed)
+    if verdict.outcome != "holds":
+        return verdict
+
+    def play_control(control, seed):
+        return play(replace(control.apply(scenario), tests=()), seed)
+
+    return judging.controlled(scenario, run, verdict, play_control)
+
+
+def checks_of(*components):
+    """Returns the checks that the controls of these components' mechanisms are meant for."""
+    names = (name for name, work in WORK.items() if set(work.components) & set(components))
+    return {check for name in names for check in CONTROLS[name].checks}

@@ -6,23 +6,22 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
-from cluster._experiments.checkers.controlled import UnusedMechanism
-from cluster._experiments.controls import judging
-from cluster._experiments.controls.control import switching_off
+from cluster._experiments.controls import choice, judging
+from cluster._experiments.controls.catalogue import CONTROLS
+from cluster._experiments.controls.claims import Claim
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.verdict import from_data, to_data
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Variant
+from tests.cluster.experiments.checkers.runs import cut, read, run, strike, write
 
-SYNCS = switching_off("syncs", "when disks ignore syncs", "syncs")
-QUORUM = switching_off("quorum", "without a quorum", "the quorum")
 OUTCOMES = {"+": "ok", "-": "violated", "?": "unknown"}
 CHECKS = ("lost-writes", "linearizable", "faults-hit")
 
 
-def verdict_with(signs, about="store"):
+def verdict_with(signs):
     pairs = zip(CHECKS, signs + "+", strict=True)
-    findings = (Finding(name, OUTCOMES[sign], "its summary", about=about) for name, sign in pairs)
+    findings = (Finding(name, OUTCOMES[sign], "its summary", about="store") for name, sign in pairs)
     return Verdict("holds", "", tuple(map(CheckResult, findings)))
 
 
@@ -30,11 +29,12 @@ def verdict_with(signs, about="store"):
 def judge(monkeypatch):
     """`said` maps "KEY-SEED" to a sign for each of the first two checks. Both hold in all other runs."""
 
-    def judge(said, defaults=(SYNCS,), variants=(), world="sim", complete=True, green=None, **meta):
-        monkeypatch.setattr(judging, "controls_of", lambda *_: list(defaults))
-        scenario = Scenario("", "", "", checks=tuple(CheckSpec("", name) for name in CHECKS), controls=variants)
-        run = Run(replace(Meta("", "", world, 0, "raft", 1.0, "", ""), **meta), "")
-        green, played = green or verdict_with("++"), []
+    def judge(said, tests=("syncs",), offered=(), variants=(), world="sim", complete=True, expect="ok", **meta):
+        monkeypatch.setattr(choice, "of_claims", lambda claims, _: [CONTROLS[name] for name in offered if claims])
+        checks = (CheckSpec("", CHECKS[0], expect=expect), *(CheckSpec("", name) for name in CHECKS[1:]))
+        scenario = Scenario("", "", "", checks=checks, controls=variants, tests=tests)
+        run = Run(replace(Meta("", "", world, 0, "raft", 1.0, "", "", tests=tests), **meta), "")
+        green, played = verdict_with("++"), []
 
         def play(control, seed):
             played.append(f"{control.key}-{seed}")
@@ -57,83 +57,104 @@ def test_checks_share_a_run_and_a_line(judge):
 
 
 @pytest.mark.parametrize(("world", "runs"), [("sim", 3), ("proc", 1)])
-def test_one_check_that_holds_makes_the_verdict_unknown_although_another_fails(judge, world, runs):
-    verdict, lines, played = judge({"syncs-0": "-+"}, world=world)
-    assert lines[1] == "linearizable: It also holds when disks ignore syncs, so this experiment does not test syncs."
+def test_a_named_mechanism_without_which_all_checks_hold_makes_the_verdict_unknown(judge, world, runs):
+    verdict, [line], played = judge({}, world=world)
+    assert line.endswith("Each also holds when disks ignore syncs, so this experiment does not test syncs.")
     assert (verdict.status, verdict.missing, len(played)) == (2, "control", runs)
+    assert [each.outcome for each in verdict.controls] == ["untested", "untested"]
 
 
-def test_a_check_that_fails_on_one_of_two_controls_says_both(judge):
-    verdict, [first, second], _ = judge({"syncs-0": "--"}, (SYNCS, QUORUM))
+def test_nothing_is_said_of_a_check_beside_the_one_that_fails(judge):
+    verdict, lines, played = judge({"syncs-0": "-+"}, offered=("quorums",))
+    assert lines == ["lost-writes: It fails when disks ignore syncs, so this experiment tests syncs."]
+    assert (verdict.status, played) == (0, ["syncs-0"])
+
+
+def test_each_named_mechanism_has_to_turn_a_check_red(judge):
+    verdict, [first, second], _ = judge({"syncs-0": "--"}, ("syncs", "elections"))
     assert first.endswith("tests syncs.")
-    assert second.endswith("Each still holds without a quorum, so this experiment does not test the quorum.")
-    assert verdict.status == 0
+    assert second.endswith("so this experiment does not test the store's elections.")
+    assert verdict.status == 2
 
 
 def test_a_later_seed_counts_only_if_the_check_does_not_fail_with_it_anyway(judge):
-    verdict, lines, _ = judge({"syncs-2": "--", "unchanged-2": "+-"})
-    assert [each.outcome for each in verdict.controls] == ["tested", "undecided"]
+    verdict, _, _ = judge({"syncs-2": "--", "unchanged-2": "+-"})
+    assert [each.outcome for each in verdict.controls] == ["tested", "uncontrolled"]
     assert verdict.controls[0].runs[0].folder == "controls/syncs-2"
-    assert "with seed 2 it fails even without the control" in lines[1]
+    assert judge({"syncs-2": "--", "unchanged-2": "--"})[0].status == 2
 
 
 @pytest.mark.parametrize(("signs", "complete"), [("??", True), ("refused", True), ("++", False)])
 def test_a_control_that_is_unknown_or_refused_or_cut_short_proves_nothing(judge, signs, complete):
-    verdict, [line], played = judge({"syncs-0": signs}, complete=complete)
+    verdict, [line], _ = judge({"syncs-0": signs}, complete=complete)
     assert "proves nothing" in line
-    assert (verdict.status, played) == (2, ["syncs-0"])
+    assert verdict.status == 2
     assert judge({"syncs-0": "-?"})[0].status == 0
     assert bool(verdict.controls[0].runs[0].folder) is (signs != "refused")
 
 
-def test_a_variant_replaces_the_defaults_of_the_checks_that_it_names(judge):
-    verdict, _, _ = judge({"syncs-0": "--"}, variants=(Variant("mine", ("linearizable",)),))
-    assert [each.outcome for each in verdict.controls] == ["tested", "untested"]
+@pytest.mark.parametrize("offered", [(), ("syncs",)], ids=["no work", "it holds"])
+def test_without_a_named_mechanism_the_verdict_stays_and_one_line_says_so(judge, offered):
+    verdict, lines, played = judge({}, (), offered)
+    assert lines == [
+        "lost-writes, linearizable: Capstan has no control that makes these fail here, so the verdict stays."
+    ]
+    assert (verdict.status, len(played)) == (0, len(offered))
+
+
+def test_without_a_named_mechanism_a_failure_is_still_reported(judge):
+    verdict, [failed, held], _ = judge({"syncs-0": "-+"}, (), ("syncs", "quorums"))
+    assert failed == "lost-writes: It fails when disks ignore syncs, so this experiment tests syncs."
+    assert held.startswith("linearizable: Capstan has no control")
+    assert [each.outcome for each in verdict.controls] == ["tested", "uncontrolled"]
+
+
+def test_a_variant_has_to_turn_each_check_red_that_it_names(judge):
+    both = (Variant("mine", CHECKS[:2]),)
+    verdict, _, _ = judge({"variant-mine-0": "-+", "syncs-0": "--"}, (), ("syncs",), both)
+    assert (verdict.status, [each.outcome for each in verdict.controls]) == (2, ["tested", "untested"])
+    verdict, _, played = judge({"variant-mine-0": "--"}, (), ("syncs",), both)
+    assert (verdict.status, played) == (0, ["variant-mine-0"])
 
 
 def test_a_variant_that_names_no_check_must_turn_one_red(judge):
-    verdict, lines, _ = judge({"variant-mine-0": "-+"}, (), (Variant("mine"),))
-    assert lines[1] == "linearizable: It still holds with the variant mine."
-    assert verdict.status == 0
-    assert judge({}, (), (Variant("mine"),))[0].status == 2
+    assert judge({"variant-mine-0": "-+"}, (), variants=(Variant("mine"),))[0].status == 0
+    assert judge({}, (), variants=(Variant("mine"),))[0].status == 2
 
 
-def test_a_control_that_does_not_decide_is_reported_even_beside_a_variant(judge):
-    variants = (Variant("mine", ("lost-writes",)),)
-    verdict, lines, _ = judge({"variant-mine-0": "-+"}, (replace(SYNCS, decides=False),), variants)
-    assert lines[1].startswith("lost-writes, linearizable: Each still holds when disks ignore syncs, so this")
-    assert [each.outcome for each in verdict.controls] == ["tested", "uncontrolled"]
-    assert verdict.status == 0
-
-
-@pytest.mark.parametrize(("about", "meta"), [("application", {"runtime": "container"}), ("store", {"engine": "etcd"})])
-def test_a_check_of_a_program_without_switches_holds_and_says_so(judge, about, meta):
-    verdict, [line], played = judge({}, (), world="proc", green=verdict_with("++", about), **meta)
-    assert line.startswith("lost-writes, linearizable: Each had no control, because")
+@pytest.mark.parametrize("meta", [{"engine": "etcd"}, {"labs": ("store",)}, {"replaced": ("store",)}])
+def test_a_program_without_switches_gets_no_control(judge, meta):
+    verdict, _, played = judge({}, **meta)
     assert (verdict.status, played) == (0, [])
 
 
-@pytest.mark.parametrize("defaults", [(), (replace(SYNCS, decides=False),)], ids=["no work", "not deciding"])
-def test_the_verdict_is_unknown_if_no_check_was_shown_able_to_fail(judge, defaults):
-    verdict, _, _ = judge({}, defaults)
-    assert (verdict.status, verdict.missing) == (2, "control")
-    assert verdict.reason.startswith("no check was shown able to fail; lost-writes: it ")
-    assert judge({"variant-mine-0": "-+"}, defaults, (Variant("mine", ("lost-writes",)),))[0].status == 0
+def test_an_expected_violation_has_to_go_away_without_its_mechanism(judge):
+    assert judge({"syncs-0": "++"}, expect="violated")[0].status == 0
+    assert judge({f"syncs-{seed}": "-+" for seed in range(3)}, expect="violated")[0].status == 2
 
 
-def test_an_expected_violation_shows_that_the_experiment_can_fail(judge):
-    first, *others = verdict_with("-+").results
-    green = Verdict("holds", "", (replace(first, expected="violated"), *others))
-    assert judge({}, (), green=green)[0].status == 0
+@pytest.mark.parametrize(
+    ("check", "fault", "shown", "said"),
+    [
+        ("linearizable", cut(4, 6), read(1, 5, 5.1), "violated"),
+        ("linearizable", cut(4, 6), read(1, 11, 11.1), "unknown"),
+        ("linearizable", cut(4, 6), read(1, 1, 1.1), "unknown"),
+        ("linearizable", strike("kill", 4, 6, "store-0"), read(1, 11, 11.1), "violated"),
+        ("availability", strike("kill", 4, 6, "store-0"), read(1, 5, 5.1), "violated"),
+        ("availability", strike("kill", 4, 6, "store-0"), read(1, 11, 11.1), "unknown"),
+        ("lost-writes", cut(4, 6), write(1, 1, 1.1), "violated"),
+        ("lost-writes", cut(4, 6), write(1, 11, 11.1), "unknown"),
+    ],
+)
+def test_only_a_failure_in_the_time_of_the_faults_vouches(check, fault, shown, said):
+    finding = Finding(check, "violated", "its summary", evidence={"operations": [0]})
+    claim, verdict = Claim(check, CheckSpec("", check), finding, 0), Verdict("violated", "", (CheckResult(finding),))
+    assert claim.finding_in(run(operations=[shown], strikes=[fault]), verdict).outcome == said
 
 
-def test_unused_mechanisms_come_first_and_leave_the_verdict_green(judge, monkeypatch):
-    unused = tuple(UnusedMechanism(name, name, "it had no work") for name in "abcd")
-    monkeypatch.setattr(judging, "unused_mechanisms", lambda *_: unused)
-    verdict, lines, _ = judge({"syncs-0": "--"})
-    assert lines[0] == "This experiment does not test a (it had no work)."
-    assert control_lines(verdict, details=False) == [*lines[:3], lines[4]]
-    assert verdict.status == 0
+def test_the_unused_mechanisms_of_an_earlier_release_are_kept():
+    data = to_data(verdict_with("++")) | {"unused": [{"key": "syncs", "name": "syncs", "reason": "it had no work"}]}
+    assert to_data(judging.with_controls_of(from_data(data), verdict_with("++"))) == data
 
 
 @pytest.mark.parametrize("rows", [3, [3], [{"runs": [3]}], [{"check": "", "outcome": "x", "runs": [], "reason": ""}]])

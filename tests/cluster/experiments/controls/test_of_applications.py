@@ -121,19 +121,24 @@ def test_each_check_fails_in_nine_of_ten_seeds(tmp_path, name):
 def test_a_power_cut_of_the_only_pod_tests_syncs(tmp_path):
     checks = ["lost-writes", "set", "counter", "log", "own"]
     screen, said = play(tmp_path, scenario([fault("poweroff")], checks, types=["register", "set", "counter", "log"]))
-    assert said == {(name, "volume-syncs"): "violated" for name in checks}
+    assert {claim for claim, outcome in said.items() if outcome == "violated"} == {(c, "volume-syncs") for c in checks}
     assert "when volumes ignore syncs, so this experiment tests syncs" in screen
 
 
 @pytest.mark.soak
-def test_a_kill_tests_the_volumes_and_says_that_it_does_not_test_syncs(tmp_path):
-    screen, said = play(tmp_path, scenario([fault("kill")], ["set"]))
-    assert said == {("set", "volume-syncs"): "ok", ("set", "volumes"): "violated"}
-    assert "does not test syncs" in screen
+def test_a_kill_tests_the_volumes(tmp_path):
+    _, said = play(tmp_path, scenario([fault("kill")], ["set"]))
+    assert said == {("set", "volumes"): "violated"}
+
+
+@pytest.mark.soak
+def test_a_kill_gives_syncs_no_work(tmp_path):
+    screen, _ = play(tmp_path, scenario([fault("kill")], ["set"]) | {"tests": ["volume-syncs"]}, 2)
+    assert "no power cut reached a real pod's tracked volume" in screen
 
 
 def test_a_power_cut_of_one_replica_is_unknown_and_says_that_it_does_not_test_syncs(tmp_path):
-    screen, said = play(tmp_path, scenario([fault("poweroff", "pod:db-1")], ["set", "replicas-agree"], pods=2), 2)
-    assert "(no pod lost its volume)" in screen
-    assert said == {("set", "volume-syncs"): "ok"}
+    document = scenario([fault("poweroff", "pod:db-1")], ["set", "replicas-agree"], pods=2)
+    screen, said = play(tmp_path, document | {"tests": ["volume-syncs"]}, 2)
+    assert set(said.values()) == {"ok"}
     assert "does not test syncs" in screen

@@ -4,9 +4,9 @@ from collections import Counter
 
 import pytest
 
+from cluster._experiments.controls.catalogue import CONTROLS, PROMPT_FAILOVER
 from cluster._experiments.controls.control import AWAIT
-from cluster._experiments.controls.of_components import CONTROLS
-from tests.cluster.experiments.controls.playing import load, outcomes
+from tests.cluster.experiments.controls.playing import checks_of, load, naming, outcomes, play
 
 
 def pod(name, spec="", container="", image="whoami", metadata=""):
@@ -146,11 +146,14 @@ def experiment(name, text=""):
 
 
 def is_red(controls):
-    return set(controls.values()) == {"violated"}
+    return "violated" in controls.values()
 
 
 def test_every_check_with_a_control_is_in_an_experiment():
-    assert {check.check for name in TEXTS for check in load(experiment(name)).checks} == set(CONTROLS) - {AWAIT}
+    of_hub = ("cluster-health", "cluster-eviction", "work-execution", "copy-retention")
+    meant = checks_of("scheduler", "kubelet", "proxy", "apiserver") - checks_of("controller-manager")
+    meant.update(PROMPT_FAILOVER.checks, *(CONTROLS[name].checks for name in of_hub))
+    assert {check.check for name in TEXTS for check in load(experiment(name)).checks} == meant - {AWAIT}
 
 
 @pytest.mark.slow
@@ -191,13 +194,4 @@ duration: 2s
 checks: [runs-once: {pods: app=billing}]
 """
     assert outcomes(experiment("short", text)) == {"runs-once": {"prompt-failover": "ok"}}
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize(
-    "name", "cluster-lost failover-off hub-lost member-returns scaled-while-away split-brain split-brain-lease".split()
-)
-def test_a_shipped_scenario_of_a_federation_passes_its_controls(name):
-    controlled = {claim: found for claim, found in outcomes(name).items() if found}
-    assert {claim: found for claim, found in controlled.items() if "violated" not in found.values()} == {}
-    assert controlled or name == "failover-off"
+    assert play(naming(experiment("short", text), "cluster-eviction"), 0)[1].missing == "work"

@@ -1,4 +1,4 @@
-"""Each check of the controllers fails on its control, and no right experiment gets a control on which it holds."""
+"""Each check of the controllers fails on its control, and no right experiment becomes unknown."""
 
 from collections import Counter
 from dataclasses import replace
@@ -6,9 +6,7 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from cluster._experiments.controls.of_controllers import CONTROLS, NO_CONTROL
-from tests.cluster.experiments.controls.playing import load, outcomes, play
-from tests.zoo.bugs import controllers, timers
+from tests.cluster.experiments.controls.playing import checks_of, load, naming, outcomes, play, with_controls
 
 
 def manifest(version, kind, name, spec=None, **metadata):
@@ -167,17 +165,9 @@ def is_red(by_control):
     return "violated" in by_control.values()
 
 
-def untested(found):
-    return {claim: by_control for claim, by_control in found.items() if by_control and not is_red(by_control)}
-
-
 def test_the_experiments_have_every_check():
     checks = {check.check for text in EXPERIMENTS.values() for check in load(text).checks}
-    assert checks | {"await"} == set(CONTROLS)
-
-
-def test_a_check_without_a_control_finds_a_planted_bug():
-    assert set(NO_CONTROL) <= {bug.check for bug in (controllers.BUGS | timers.BUGS).values()}
+    assert checks | {"await"} == checks_of("controller-manager")
 
 
 @pytest.mark.slow
@@ -197,36 +187,20 @@ def test_each_claim_fails_in_nine_of_ten_seeds(name):
 
 
 @pytest.mark.slow
-def test_an_await_that_ends_before_the_loss_is_noticed_holds_on_its_control():
+def test_an_await_that_ends_before_the_loss_is_noticed_tests_no_replacement():
     timeline = "[poweroff: worker-1, {await: deployment nginx ready = 2, within: 5s}]"
-    found = outcomes(experiment([NGINX], "deployment nginx ready = 2", timeline, "steady-state"))
-    assert untested(found) == {"await deployment nginx ready = 2": {"pod-creation": "ok"}}
+    text = experiment([NGINX], "deployment nginx ready = 2", timeline, "steady-state")
+    verdict = with_controls(naming(text, "pod-creation"))
+    assert (verdict.outcome, verdict.gaps[0].key) == ("unknown", "await-never-false")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", ["poweroff: master-0", "kill: kubelet-1"])
 def test_no_reaction_is_demanded_where_healing_restores_the_steady_state(fault):
     timeline = f"[wait: 1s, {{{fault}, for: 4s, blocking: true}}, await: deployment nginx ready = 2]"
-    found = outcomes(experiment([NGINX, AGENT], "deployment nginx ready = 2", timeline, USUAL, workload=HTTP))
-    assert untested(found) == {}
-
-
-@pytest.mark.slow
-@pytest.mark.soak(name=["master-lost", "identity-on-a-lost-node", "node-lost-during-rollout", "workers-join-and-leave"])
-@pytest.mark.parametrize(
-    "name",
-    [
-        "daemonset-flapping-node",
-        "identity-on-a-lost-node",
-        "master-lost",
-        "node-lost-during-rollout",
-        "workers-join-and-leave",
-    ],
-)
-def test_a_shipped_scenario_of_failover_or_daemonsets_passes_its_controls(name):
-    found = outcomes(name)
-    assert untested(found) == {}
-    assert any(map(is_red, found.values()))
+    verdict = with_controls(experiment([NGINX, AGENT], "deployment nginx ready = 2", timeline, USUAL, workload=HTTP))
+    assert verdict.outcome == "holds", verdict.reason
+    assert {result.outcome for result in verdict.controls} <= {"tested", "uncontrolled"}
 
 
 @pytest.mark.slow

@@ -1,45 +1,29 @@
-"""Every check has a control or a reason for having none, and the manual lists those of applications and data."""
+"""Every mechanism has its work and its control, and the manual lists them."""
 
 import re
 from pathlib import Path
 
 from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.controls.choice import TABLES
+from cluster._experiments.checkers.work.mechanisms import WORK
+from cluster._experiments.controls.catalogue import CONTROLS
 from cluster._experiments.controls.control import AWAIT
-from cluster._experiments.scenario.generated.reference import section_of
 from cluster._experiments.scenario.mechanisms import MECHANISMS
 
 PAGE = Path(__file__).parents[4] / "docs/reference/controls.md"
-NAMES = [AWAIT, *sorted(name for name, check in CHECKS.items() if not check.judges_hits)]
-SHOWN = [name for name in NAMES if name == AWAIT or section_of(name, CHECKS[name]) in ("application", "data")]
 
 
-def entry_of(name):
-    conditions = dict.fromkeys(control.condition for table in TABLES for control in table.CONTROLS.get(name, ()))
-    reasons = (f"It has no control, because {table.NO_CONTROL[name]}." for table in TABLES if name in table.NO_CONTROL)
-    return "; ".join(conditions) or next(reasons, "")
+def test_every_mechanism_has_work_and_a_control_for_checks_that_exist():
+    assert set(MECHANISMS) == set(WORK) == set(CONTROLS)
+    assert {check for control in CONTROLS.values() for check in control.checks} <= {AWAIT, *CHECKS}
 
 
-def test_every_check_has_a_control_or_a_reason():
-    assert [name for name in NAMES if not entry_of(name)] == []
-    assert {name for table in TABLES for name in (*table.CONTROLS, *table.NO_CONTROL)} <= {AWAIT, *CHECKS}
-
-
-def test_the_tables_of_the_manual_are_in_step(rewrite):
-    alike = {}
-    for name in SHOWN:
-        alike.setdefault(entry_of(name), []).append(f"`{name}`")
-    rows = [("check", "it should fail"), ("---", "---"), *((", ".join(names), entry) for entry, names in alike.items())]
-    tables = {
-        "checks": "\n".join(f"| {left} | {right} |" for left, right in rows),
-        "mechanisms": ", ".join(f"`{name}`" for name in MECHANISMS),
-    }
-
-    def fill(match):
-        return f"<!-- controls: {match[1]} -->\n\n{tables[match[1]]}\n\n<!-- end -->"
-
-    page, filled = re.subn(r"<!-- controls: (\w+) -->.*?<!-- end -->", fill, PAGE.read_text(), flags=re.DOTALL)
+def test_the_table_of_the_manual_is_in_step(rewrite):
+    rows = [("mechanism", "without it", "it had no work if"), ("---", "---", "---")]
+    rows += [(f"`{name}`", sentence, WORK[name].lack) for name, sentence in MECHANISMS.items()]
+    table = "\n".join(f"| {' | '.join(row)} |" for row in rows)
+    marked = f"<!-- controls: mechanisms -->\n\n{table}\n\n<!-- end -->"
+    page, filled = re.subn(r"<!-- controls: mechanisms -->.*?<!-- end -->", marked, PAGE.read_text(), flags=re.DOTALL)
     if rewrite:
         PAGE.write_text(page)
-    assert filled == len(tables)
+    assert filled == 1
     assert PAGE.read_text() == page, "pytest --rewrite tests/cluster/experiments/controls/test_reference.py"

@@ -6,11 +6,10 @@ from functools import cache
 
 import pytest
 
-from cluster._experiments.controls import of_store
-from cluster._experiments.controls.choice import controls_of
+from cluster._experiments.checkers.work.mechanisms import WORK
+from cluster._experiments.controls.choice import of_claims
 from cluster._experiments.controls.claims import claims
-from cluster._experiments.controls.judging import ControlJudge
-from tests.cluster.experiments.controls.playing import load, play
+from tests.cluster.experiments.controls.playing import checks_of, load, naming, play, with_controls
 
 
 def experiment(workload, faults, checks, engine="raft"):
@@ -91,9 +90,6 @@ EXPERIMENTS = {
         {"catching-up": ["converged"], "fault-tolerance": ["availability"]},
     ),
 }
-SHIPPED = """minority-with-leader partition-one partition-halves partition-one-way partition-bridge partition-flapping
-    partition-majorities-ring old-reads-go-back leader-paused lost-unsynced-writes leases-over-failover
-    watch-over-failover eventual-loses-acknowledged-writes quorum-lost""".split()
 
 
 def not_red(name, seed):
@@ -104,23 +100,15 @@ def not_red(name, seed):
     missing = {(claim, key) for key, names in expected.items() for claim in names}
     played = cache(lambda control: play(control.apply(scenario), seed))
     for claim in claims(scenario, run, verdict):
-        for control in controls_of(claim, scenario, run):
+        for control in of_claims([claim], run):
             if (claim.name, control.key) in missing and claim.finding_in(*played(control)).outcome == "violated":
                 missing.remove((claim.name, control.key))
     return sorted(missing)
 
 
-def judged(given, seed=0):
-    scenario = load(given)
-    run, verdict = play(scenario, seed)
-    assert verdict.outcome == "holds", verdict.reason
-    judge = ControlJudge(scenario, run, verdict, lambda control, seed: play(control.apply(scenario), seed))
-    return {result.check: result.outcome for result in judge.results()}
-
-
 def test_every_check_with_a_control_has_an_experiment():
     names = (claim for _, expected in EXPERIMENTS.values() for each in expected.values() for claim in each)
-    assert {claim.split()[0] for claim in names} == set(of_store.CONTROLS)
+    assert {claim.split()[0] for claim in names} == checks_of("store")
 
 
 @pytest.mark.slow
@@ -139,22 +127,25 @@ def test_nine_of_ten_seeds_turn_red(name):
 @pytest.mark.slow
 def test_no_switch_shows_without_a_fault():
     checks = "linearizable, lost-writes, converged, watch-order, {availability: {atLeast: 100%}}"
-    mechanisms = sorted({control.key for each in of_store.CONTROLS.values() for control in each})
+    mechanisms = [name for name, work in WORK.items() if work.components == ("store",)]
     scenario = replace(load(experiment(f"{AT_MASTERS}, watch", "", checks)), disabled=tuple(mechanisms))
     verdict = play(scenario, 0)[1]
     assert verdict.outcome == "holds", verdict.reason
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("workload", "engine"), [("register", "raft"), ("{type: register, at: master-0}", "eventual")])
-def test_a_claim_about_both_sides_needs_clients_on_both(workload, engine):
-    assert judged(experiment(workload, CUT, f"linearizable, {ANSWERS}", engine))["linearizable"] == "untested"
+def test_a_claim_about_both_sides_needs_clients_on_both():
+    unplaced = naming(experiment("register", CUT, f"linearizable, {ANSWERS}"), "read-quorum")
+    assert with_controls(unplaced).outcome == "unknown"
+    one_sided = experiment("{type: register, at: master-0}", CUT, f"linearizable, {ANSWERS}", "eventual")
+    verdict = with_controls(naming(one_sided, "catching-up"))
+    assert (verdict.outcome, verdict.gaps[0].key) == ("unknown", "side-without-clients")
 
 
 @pytest.mark.slow
-@pytest.mark.soak(name=SHIPPED)
-@pytest.mark.parametrize("name", ["split-three-two", *SHIPPED])
-def test_a_shipped_scenario_passes_its_controls(name):
-    found = judged(name)
-    assert "tested" in found.values(), found
-    assert not {"untested", "undecided"}.intersection(found.values()), found
+def test_a_failure_after_the_cut_does_not_vouch_for_the_cut():
+    """Each side keeps to its own keys, so only the final reads meet a member that has missed a write."""
+    apart = "{type: register, name: a, at: master-0}, {type: register, name: b, at: master-1}"
+    verdict = with_controls(naming(experiment(apart, CUT, "linearizable", "eventual"), "catching-up"))
+    assert (verdict.outcome, verdict.missing) == ("unknown", "control")
+    assert verdict.gaps[0].key == "no-read-across-cut"

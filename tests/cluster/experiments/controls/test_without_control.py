@@ -7,7 +7,8 @@ import pytest
 
 from bench._harness.model_systems import SYSTEMS
 from cluster._base.errors import StatusError
-from cluster._experiments.controls.choice import TABLES
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.controls.catalogue import CONTROLS, PROMPT_FAILOVER
 from cluster._experiments.execution import membership
 from store.client.admin import AdminClient
 from store.raft.log import Log
@@ -72,7 +73,8 @@ def test_every_check_without_a_control_is_known_to_fail():
     on_models = {name for name, system in SYSTEMS.items() if system.bugs}  # checkers/test_model_systems.py
     violated = chain.from_iterable(each.document.get("checks", ()) for each in EXPERIMENTS)  # test_mutants.py
     on_programs = {check for check in violated if isinstance(check, str)}
-    without = set(chain.from_iterable(table.NO_CONTROL for table in TABLES))
+    controlled = {check for control in (*CONTROLS.values(), PROMPT_FAILOVER) for check in control.checks}
+    without = {name for name, check in CHECKS.items() if not check.judges_hits} - controlled
     assert without - in_zoo - on_models - on_programs - set(OF_STORE) == set()
 
 

@@ -10,7 +10,7 @@ import pytest
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.checker import CheckResult, Finding, Risk, Verdict
-from cluster._experiments.checkers.gaps import WORDS, gap, ranked
+from cluster._experiments.checkers.gaps import UNTOUCHED, WORDS, gap, ranked
 from cluster._experiments.history.run import AskedCondition, TimelineEvent
 from cluster._experiments.report.brief import brief
 from cluster._experiments.report.verdict import from_data, to_data
@@ -35,12 +35,12 @@ def gap_with(key, fact):
 
 
 def test_the_two_highest_gaps_are_shown_and_the_others_are_counted():
-    gaps = ranked([gap("pods-unasked"), gap("store-untouched"), gap("no-pod-touched"), gap("pods-unasked")])
+    gaps = ranked([gap("pods-unasked"), gap("store-untouched"), gap("no-fault"), gap("pods-unasked")])
     verdict = Verdict("holds", "", (PASSED,), caveats=("a placeholder ran",), gaps=gaps)
     assert checked_brief(run(strikes=[strike("kill", 1, 2)]), verdict).splitlines()[1:-1] == [
         "The fault was `kill it`. 1 check passed.",
         "Not real: a placeholder ran.",
-        "Not tested: no pod of the application was touched.",
+        "Not tested: there was no fault.",
         "Not tested: no fault touched Capstan's store.",
         "`--details` shows 1 more gap.",
     ]
@@ -53,7 +53,9 @@ def test_long_names_hide_no_gap_no_stand_in_and_no_expected_violation(words):
     case = replace(case, meta=replace(case.meta, title=name, scenario=name))
     results = (PASSED, CheckResult(Finding("set", "violated", name), "violated"))
     verdict = Verdict("holds", name, results, "process", (name,), name, risk=Risk(1, 1, 1))
-    for key in WORDS:
+    for key in UNTOUCHED:
+        assert " touched" in checked_brief(case, replace(verdict, gaps=(gap_with(key, name),)))
+    for key in WORDS.keys() - UNTOUCHED:
         text = checked_brief(case, replace(verdict, gaps=(gap_with(key, name),) * 3))
         assert text.count("Not tested: ") + text.count(f"the gap {key}.") == 2
         assert "Not tested: " in text or words > 4

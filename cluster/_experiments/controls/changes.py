@@ -1,0 +1,64 @@
+"""Changes a scenario into that of a control."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import replace
+
+from cluster._experiments.checkers.object_checks import Object
+from cluster._experiments.checkers.options import resolve
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.history.run import InjectedFault
+from cluster._experiments.scenario.model import Scenario, Step
+
+_MOST_STATES = 20
+"""Without syncs, one of the first crash states loses a write, and each further one costs a start of the program."""
+
+
+def without(mechanism: str, scenario: Scenario) -> Scenario:
+    return replace(scenario, disabled=(*scenario.disabled, mechanism))
+
+
+def _changed(steps: Sequence[Step], change: Callable[[Step], Step]) -> tuple[Step, ...]:
+    return tuple(change(replace(step, steps=_changed(step.steps, change))) for step in steps)
+
+
+def without_volume_syncs(scenario: Scenario) -> Scenario:
+    def shortened(step: Step) -> Step:
+        if not step.args.get("record"):
+            return step
+        return replace(step, args={**step.args, "states": min(step.args.get("states") or _MOST_STATES, _MOST_STATES)})
+
+    return without("volume-syncs", replace(scenario, timeline=_changed(scenario.timeline, shortened)))
+
+
+def without_volumes(faults: Collection[InjectedFault], scenario: Scenario) -> Scenario:
+    """Lets these faults wipe the volumes of the pods that they end."""
+    entries = {(fault.place, fault.action) for fault in faults}
+
+    def wiping(step: Step) -> Step:
+        return replace(step, args={**step.args, "disk": "wipe"}) if (step.place, step.action) in entries else step
+
+    return replace(scenario, timeline=_changed(scenario.timeline, wiping))
+
+
+def without_execution(scenario: Scenario) -> Scenario:
+    """Lets the run last longer too, since `clusters-converge` is red only when a difference has outlasted `within`."""
+    within = 0.0
+    for spec in (each for each in scenario.checks if each.check == "clusters-converge"):
+        within = max(within, resolve(CHECKS[spec.check].options, spec.options, spec.place, scenario.shape)["within"])
+    return without("work-execution", replace(scenario, settle=scenario.settle + 2 * within))
+
+
+def failing_over_at_once(scenario: Scenario) -> Scenario:
+    objects = tuple(map(_without_patience, scenario.shape.objects))
+    return replace(scenario, shape=replace(scenario.shape, failover=True, objects=objects))
+
+
+def _without_patience(obj: Object) -> Object:
+    if obj["kind"] not in ("PropagationPolicy", "ClusterPropagationPolicy"):
+        return obj
+    spec = {name: value for name, value in obj["spec"].items() if name != "failover"}
+    placement = spec.get("placement") or {}
+    kept = [each for each in placement.get("clusterTolerations") or () if each.get("effect") == "NoSchedule"]
+    return {**obj, "spec": {**spec, "placement": {**placement, "clusterTolerations": kept}}}
