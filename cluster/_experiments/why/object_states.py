@@ -324,7 +324,7 @@ def service_state(causes: Causes, subject: str, at: float) -> State:
     if not ready:
         return State(text, waits=links)
     if lost := _lost_endpoints(causes, subject, at):
-        return State(f"{text}, of which not all can answer", waits=lost)
+        return State(f"{text}, but it routes to a pod that cannot answer", waits=lost)
     return State(f"{text}, and that last changed", links)
 
 

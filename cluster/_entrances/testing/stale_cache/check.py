@@ -72,7 +72,7 @@ def check_operator(
     for outcome in ("violated", "unknown"):
         for finding in (result.finding for result in results if result.finding.outcome == outcome):
             return Verdict(outcome, f"{finding.check}: {finding.summary}", tuple(results))
-    reason = f"it did under {counted(len(results) - 1, 'fault')} what it does without"
+    reason = f"{counted(len(results) - 1, 'fault')} made no difference to what the operator did"
     untried = "".join(f"; these steps give no trial of {family}" for family in runs.untried)
     return Verdict("holds", reason + untried, tuple(results))
 

@@ -55,7 +55,8 @@ def of_ports(inquiry: Inquiry, service: Object, pods: Sequence[Object]) -> list[
 
 def _ports_of(pod: Object) -> Ports:
     ports = [port for each in views.containers(pod) for port in each.get("ports") or ()]
-    declared = {str(port["containerPort"]) for port in ports} | {port["name"] for port in ports if port.get("name")}
+    declared = {str(port["containerPort"]) for port in ports}
+    declared.update(port["name"] for port in ports if port.get("name"))
     models = [model_of(manifest_of(pod["spec"], each, of_job=False)) for each in views.containers(pod)]
     is_known = not any(model.is_opaque or model.guess for model in models)
     usual = {str(model.server.port) for model in models if model.server and is_known}
