@@ -179,6 +179,13 @@ def _add_plain(files: list[Path], top: Path, found: Found, account: Account) -> 
     found.installations.extend(groups.values())
 
 
+def clusters_of(path: Path) -> dict[Hashable, str]:
+    """Returns the folders of a relative path that stand for a cluster or a region, each by the folder above it."""
+    folders = [each for each in (path, *path.parents[:-1]) if each.suffix not in (".yaml", ".yml", ".json")]
+    named = (each for each in folders if each.parent.name in ("clusters", "regions"))
+    return {each.parent: each.name for each in named if each.name not in ("base", "common", "shared")}
+
+
 def environments_of(path: Path, top: Path) -> dict[Hashable, str]:
     """Returns the environments that a path names, by the path up to there without that word.
 

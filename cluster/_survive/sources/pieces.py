@@ -13,7 +13,7 @@ from cluster._survive.application.model import DECISIVE_KINDS, field_at
 from cluster._survive.phrases import grouped
 from cluster._survive.sources import variants
 from cluster._survive.sources.charts import Helm
-from cluster._survive.sources.installations import Form, Installation, environments_of
+from cluster._survive.sources.installations import Form, Installation, clusters_of, environments_of
 from cluster._survive.sources.manifest_files import Reading
 from cluster._survive.sources.variants import Program, identity_of, is_workload
 
@@ -55,7 +55,7 @@ def claims_of(pieces: Sequence[Piece], top: Path) -> dict[Path, dict[Hashable, o
 
 
 def _own_claims(piece: Piece, top: Path) -> Iterator[tuple[Hashable, object]]:
-    environments = environments_of(piece.path, top)
+    environments = environments_of(piece.path, top) | clusters_of(piece.path.relative_to(top))
     for obj in piece.objects:
         if is_workload(obj) or obj["kind"] in DECISIVE_KINDS:
             yield identity_of(obj), obj

@@ -156,7 +156,8 @@ class Sources:
     def _list_of(self, alternatives: Sequence[Alternative], folder: Path | None) -> UsageError:
         lines = [
             f"there are {len(alternatives)} clusters, environments or installations, and one can be tried at a time."
-            " Choose by its command, or state the same in survive.yaml:"
+            " Add your other options to its command, or state the same in survive.yaml. If some belong together, name"
+            " all their paths:"
         ]
         for each in alternatives:
             paths = [str(each.path) if each.path and Path(path) == folder else path for path in self.paths]

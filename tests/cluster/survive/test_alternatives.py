@@ -56,6 +56,13 @@ def test_clusters_with_different_applications_are_listed():
     assert deployed(apps=["shop"])[0] == deployed(excluded=["clusters/attic"])[0] == {"default/shop": 1}
 
 
+@pytest.mark.parametrize("top", ["clusters", "regions"])
+def test_clusters_of_plain_manifests_are_listed_although_nothing_collides(top):
+    write(f"{top}/paris/web.yaml", deployment())
+    write(f"{top}/tokyo/apps.yaml", deployment(), deployment("api"))
+    assert {title: len(found) for title, found in offered(".").items()} == {f"{top}/paris": 1, f"{top}/tokyo": 2}
+
+
 @pytest.mark.parametrize("differing", [deployment(replicas=1), budget()], ids=["workload", "budget"])
 def test_regions_are_not_mixed_although_they_share_a_file(differing):
     for region in ("east", "west"):

@@ -25,6 +25,7 @@ from cluster._survive.sources.installations import (
     Found,
     Installation,
     Rank,
+    clusters_of,
     is_environment,
     is_for_production,
     is_for_tests,
@@ -193,8 +194,7 @@ def _is_bootstrap(root: Root) -> bool:
     return any(object_name(each.object) == f"{KUSTOMIZATION}/flux-system/flux-system" for each in root.declarations)
 
 
-def _clusters_of(path: Path) -> dict[Path, str]:
+def _clusters_of(path: Path) -> dict[Hashable, str]:
     """Returns the names in a path that stand for a cluster or an environment, each by its folder."""
-    paths = [each for each in (path, *path.parents[:-1]) if each.suffix not in (".yaml", ".yml")]
-    named = [each for each in paths if is_environment(each.name) or each.parent.name == "clusters"]
-    return {each.parent: each.name for each in named if each.name not in ("base", "common", "shared")}
+    environments = (each for each in (path, *path.parents[:-1]) if is_environment(each.name))
+    return {**{each.parent: each.name for each in environments}, **clusters_of(path)}
