@@ -311,12 +311,17 @@ class RunPrinter:
         self._say(printable(f"control run: {control.condition} (seed {seed})"))
 
     def end_controls(self, verdict: Verdict) -> None:
-        if not verdict.controls:
-            why = "no check needs one" if verdict.outcome == "holds" else "they follow only a run that holds"
+        lines = control_lines(verdict, details=self.details)
+        if not lines:
+            why = (
+                "Capstan has none for this experiment"
+                if verdict.outcome == "holds"
+                else "they follow only a run that holds"
+            )
             self._say(f"controls: none was run, because {why}")
             return
         self._say("controls:")
-        for line in control_lines(verdict, details=self.details):
+        for line in lines:
             self._say(f"  {printable(line)}")
 
     def _say(self, text: str) -> None:

@@ -53,7 +53,7 @@ def of_requests(run: Run, application: Application | None, options: Options) -> 
             windows, when = outages, f"in the {seconds:.2g} s in which Service {service.key} had no ready pod"
             break
     count = _count(requests, windows)
-    why = f"no request was made {when}; raise the workload's `rate`, or let the fault last longer"
+    why = f"no request was made {when}; raise the workload's `rate`, and let the fault spare its clients"
     return Chances(count, None if count else Missing("risk", f"nothing was at risk: {why}"))
 
 
@@ -127,7 +127,8 @@ def reads_across(run: Run, cut: InjectedFault, operations: Sequence[Operation]) 
     for write in sorted(filter(is_write, during), key=span_of):
         written.setdefault(write.key, {}).setdefault(sides[write.site], write.start)
     count = 0
-    for read in (o for o in during if o.kind in ("read", "cas")):
+    reads = (o for o in during if o.kind in ("read", "cas"))
+    for read in reads:
         others = (time for side, time in written.get(read.key, {}).items() if side != sides[read.site])
         count += min(others, default=math.inf) < span_of(read)[1]
     return count

@@ -181,7 +181,7 @@ def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application])
     if idle := [name for name in subjects.asking_pods if name not in judged]:
         yield gap("answers-unjudged", workloads=", ".join(idle))
     is_asked = run.meta.asks_pods or any(event.role == "await" for event in run.moments)
-    if not is_asked and any(map(_names_pods, hitting(run))):
+    if not (is_asked or run.meta.tests) and any(map(_names_pods, hitting(run))):
         yield gap("pods-unasked")
 
 

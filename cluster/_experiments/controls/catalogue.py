@@ -33,7 +33,7 @@ _WORDS = {
     "rollout-limits": ("when a rollout replaces all pods at once", "a rollout's limits"),
     "daemon-backoff": ("when DaemonSets replace failed pods at once", "their back-off"),
     "statefulset-order": ("when StatefulSets create all pods at once", "their order"),
-    "statefulset-identity": ("when StatefulSets do not wait for a pod's end", "that wait"),
+    "statefulset-identity": ("when StatefulSets do not wait for a pod's end", "that they wait for it"),
     "statefulset-partition": ("when StatefulSets ignore their partition", "the partition"),
     "volume-protection": ("when volumes are taken from running pods", "their protection"),
     "concurrency-policy": ("when CronJobs ignore Forbid", "that policy"),
@@ -135,7 +135,7 @@ def _control_of(mechanism: str) -> Control:
 
 
 CONTROLS: Mapping[str, Control] = {mechanism: _control_of(mechanism) for mechanism in _WORDS}
-"""It has an entry for each name in `scenario.mechanisms.MECHANISMS`."""
+"""Maps each name in `scenario.mechanisms.MECHANISMS` to its control."""
 
 PROMPT_FAILOVER = Control(
     "prompt-failover",

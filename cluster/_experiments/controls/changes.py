@@ -45,8 +45,10 @@ def without_volumes(faults: Collection[InjectedFault], scenario: Scenario) -> Sc
 def without_execution(scenario: Scenario) -> Scenario:
     """Lets the run last longer too, since `clusters-converge` is red only when a difference has outlasted `within`."""
     within = 0.0
-    for spec in (each for each in scenario.checks if each.check == "clusters-converge"):
-        within = max(within, resolve(CHECKS[spec.check].options, spec.options, spec.place, scenario.shape)["within"])
+    for spec in scenario.checks:
+        if spec.check == "clusters-converge":
+            options = resolve(CHECKS[spec.check].options, spec.options, spec.place, scenario.shape)
+            within = max(within, options["within"])
     return without("work-execution", replace(scenario, settle=scenario.settle + 2 * within))
 
 

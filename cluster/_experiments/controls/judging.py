@@ -125,7 +125,8 @@ class ControlJudge:
             failed = [name for name in names if runs[name].said == "violated"]
             due = {name: runs[name] for name in failed if self._played_with(_UNCHANGED, seed)[name].said == "ok"}
             if due:
-                return due
+                condition = f"{control.condition} (with seed {seed}, but not with seed {first})"
+                return {name: replace(run, condition=condition) for name, run in due.items()}
         return own
 
     def _played_with(self, control: Control, seed: int) -> dict[str, ControlRun]:

@@ -10,9 +10,9 @@ def control_lines(verdict: Verdict, *, details: bool = True) -> list[str]:
     """Checks with the same sentence share a line, and so do those without a control."""
     groups: dict[str, list[str]] = {}
     for result in verdict.controls:
-        for run in (run for run in result.runs if run.tests):
-            text = predicate(run, details=details)
-            groups.setdefault(text, []).append(result.check)
+        for run in result.runs:
+            if run.tests:
+                groups.setdefault(predicate(run, details=details), []).append(result.check)
     lines = [f"{', '.join(names)}: {'Each' if names[1:] else 'It'} {text}." for text, names in groups.items()]
     if rest := [result.check for result in verdict.controls if result.reason]:
         these = "these fail" if rest[1:] else "it fail"
@@ -27,4 +27,4 @@ def predicate(run: ControlRun, *, details: bool = True) -> str:
     if run.said == "ok":
         return f"also holds {run.condition}, so this experiment does not test {run.tests}"
     why = run.summary if details or not run.folder else f"see {run.folder}"
-    return f"could not be judged {run.condition}, which proves nothing ({why})"
+    return f"could not be judged {run.condition}, so that control proves nothing ({why})"

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-MECHANISMS: dict[str, str] = {
-    # the store and its disks
+OF_STORE = {
     "syncs": "Disks ignore syncs.",
     "read-quorum": "A member of the store that has no leader answers reads from its own state.",
     "quorums": "A member of the store that has no leader answers reads and takes writes by itself.",
@@ -12,6 +11,15 @@ MECHANISMS: dict[str, str] = {
     "catching-up": "A member of the store never gets the writes that it has missed.",
     "fault-tolerance": "A member of the store does not answer while it misses another.",
     "store-watch-resumption": "A client's broken watch of the store begins again at its first revision.",
+}
+OF_HUB = {
+    "cluster-health": "A hub does not notice that a member is lost or has returned.",
+    "cluster-eviction": "A hub evicts nothing from a lost member.",
+    "work-execution": "The changes of Works do not reach the members.",
+    "copy-retention": "A hub that reaches its members again deletes all copies, and makes them anew.",
+}
+MECHANISMS: dict[str, str] = {
+    **OF_STORE,
     # controllers and Leases
     "controller-manager": "The controller manager keeps its Lease, and does nothing else.",
     "endpointslice-controller": "EndpointSlices stay as they are.",
@@ -19,7 +27,7 @@ MECHANISMS: dict[str, str] = {
     "job-controller": "Jobs neither create nor count pods.",
     "ttl-after-finished-controller": "Finished Jobs stay.",
     "persistentvolume-binder": "Volumes are neither bound nor released.",
-    "pod-creation": "Controllers create no pods.",
+    "pod-creation": "Deployments, DaemonSets, StatefulSets and Jobs get no new pods.",
     "lease-takeover": "No candidate takes a leader's Lease.",
     "standby": "A candidate that starts, or has lost its Lease, works without it.",
     "node-grace": "A node becomes Unknown when it misses one heartbeat.",
@@ -35,7 +43,7 @@ MECHANISMS: dict[str, str] = {
     "deletion-order": "Namespaces and owners are removed before their contents and dependents.",
     "autoscaler-bounds": "An autoscaler goes beyond minReplicas and maxReplicas.",
     "autoscaler-window": "An autoscaler forgets what it has wanted.",
-    # the scheduler, kubelets, proxies, apiservers and federations
+    # the scheduler, kubelets, proxies and apiservers
     "scheduler": "The scheduler binds no pods.",
     "taint-filter": "The scheduler binds pods to nodes whose taints they do not tolerate.",
     "affinity-filter": "The scheduler binds pods to nodes that they do not select.",
@@ -54,10 +62,7 @@ MECHANISMS: dict[str, str] = {
     "policy-updates": "The proxy of the first worker ignores changes of NetworkPolicies.",
     "graceful-deletion": "Apiservers remove a deleted object at once, despite its grace period and finalizers.",
     "watch-resumption": "A watch that goes on from a revision gets the changes before it again.",
-    "cluster-health": "A hub does not notice that a member is lost or has returned.",
-    "cluster-eviction": "A hub evicts nothing from a lost member.",
-    "work-execution": "The changes of Works do not reach the members.",
-    "copy-retention": "A hub that reaches its members again deletes all copies, and makes them anew.",
+    **OF_HUB,
     # applications
     "volume-syncs": "The tracked volumes of pods ignore syncs.",
 }

@@ -114,7 +114,7 @@ def _read_part(part: YamlPart, reading: ParseContext, addons: tuple[str, ...]) -
     if "disabled" in given:
         scenario = replace(scenario, disabled=variants.read_mechanisms("disabled", given["disabled"], reading))
     if "tests" in given:
-        scenario = replace(scenario, tests=variants.read_mechanisms("tests", given["tests"], reading))
+        scenario = replace(scenario, tests=variants.read_tests(given["tests"], scenario, reading))
     if "controls" in given:
         scenario = replace(scenario, controls=variants.read(given["controls"], scenario, reading))
     semantics.validate_scenario(scenario, part, reading)

@@ -12,7 +12,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.scenario import fields, own_client
 from cluster._experiments.scenario.federation import all_objects
 from cluster._experiments.scenario.images import containers_in
-from cluster._experiments.scenario.mechanisms import MECHANISMS
+from cluster._experiments.scenario.mechanisms import MECHANISMS, OF_HUB, OF_STORE
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Variant, Workload
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.sections import TOP, VARIANT
@@ -29,6 +29,18 @@ _Problem = tuple[str, str, str]
 def read_mechanisms(field: str, part: YamlPart, reading: ParseContext) -> tuple[str, ...]:
     found = fields.parse_field(replace(TOP[field], choices=tuple(MECHANISMS)), part, reading)
     return () if found is fields.INVALID else tuple(dict.fromkeys(found))
+
+
+def read_tests(part: YamlPart, scenario: Scenario, reading: ParseContext) -> tuple[str, ...]:
+    names = read_mechanisms("tests", part, reading)
+    for name in names:
+        if name in scenario.disabled:
+            reading.problems.add(part, f"{name} cannot be tested while it is `disabled`", "remove it from one of them")
+        elif name in OF_HUB and not scenario.shape.members:
+            reading.problems.add(part, f"{name} is a mechanism of a federation", "give `cluster` its `members`")
+        elif name not in OF_STORE and scenario.shape.only == "store":
+            reading.problems.add(part, f"a store alone does not have {name}", f"one of {', '.join(OF_STORE)}")
+    return names
 
 
 def read(part: YamlPart, scenario: Scenario, reading: ParseContext) -> tuple[Variant, ...]:

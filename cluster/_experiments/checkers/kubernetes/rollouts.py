@@ -99,7 +99,7 @@ def check_replicas_reached(run: Run, options: Options) -> Finding:
                 f"{_replicas(owner)}, though nothing has changed since {changed[uid]:.1f} s",
                 owner,
             )
-    return violations.finding("ReplicaSets, ReplicationControllers and StatefulSets")
+    return violations.finding(f"sets of replicas that were left alone in the last {options['within']:g} s of the run")
 
 
 _SETS = ("ReplicaSet", "ReplicationController", "StatefulSet")

@@ -40,7 +40,7 @@ _NO_ELECTION = "the store elected no new leader", _decided("raft-won")
 _NO_REFUSAL = "no member of the store had to refuse clients for lack of a quorum", store.refused_without_quorum
 _NO_WRITE = "the store took no write while a member was away", store.wrote_without_a_member
 _OF_STORE = {
-    "syncs": ("the store's members never all lost power at once", store.lost_unsynced_everywhere),
+    "syncs": ("no `poweroff` struck all members of the store at once", store.lost_unsynced_everywhere),
     "read-quorum": _NO_REFUSAL,
     "quorums": _NO_REFUSAL,
     "elections": _NO_ELECTION,
@@ -129,7 +129,7 @@ WORK: Mapping[str, Work] = {
     **_of("apiserver", works=_OF_APISERVERS),
     **_of(works=_OF_HUB | _OF_VOLUMES),
 }
-"""It has an entry for each name in `scenario.mechanisms.MECHANISMS`."""
+"""Maps each name in `scenario.mechanisms.MECHANISMS` to its work."""
 
 
 class Mechanisms:
@@ -153,11 +153,10 @@ class Mechanisms:
 
     def missing(self) -> Missing | None:
         """Returns a ground if a mechanism that the scenario names under `tests` had no work."""
-        for name in filter(self.is_own, self._run.meta.tests):
-            if not self.had_work(name):
-                text = f"`tests` names {name}, which had no work in the time of the faults: {WORK[name].lack}"
-                return Missing("work", f"{text}; change the target, the length or the order of the faults")
-        return None
+        idle = [name for name in self._run.meta.tests if self.is_own(name) and not self.had_work(name)]
+        lacks = ", and ".join(dict.fromkeys(WORK[name].lack for name in idle))
+        text = f"`tests` names {' and '.join(idle)}, which had no work in the time of the faults: {lacks}"
+        return Missing("work", f"{text}; change the faults, or name another mechanism") if idle else None
 
     def gaps(self) -> Iterator[Gap]:
         if foreign := [name for name in self._run.meta.tests if not self.is_own(name)]:

@@ -93,8 +93,20 @@ def test_the_work_of_another_program_is_a_gap():
     assert (verdict.outcome, [gap.key for gap in verdict.gaps]) == ("holds", ["mechanism-unseen"])
 
 
-def test_the_names_are_checked_and_written():
+def test_the_names_are_written_again():
     assert load(dump(load(FOLLOWER + "tests: elections"))).tests == ("elections",)
-    with pytest.raises(UsageError, match="'election' is not possible") as raised:
-        load(FOLLOWER + "tests: [election]")
-    assert "elections" in raised.value.remedy
+
+
+@pytest.mark.parametrize(
+    ("words", "problem", "remedy"),
+    [
+        ("tests: [election]", "'election' is not possible", "elections"),
+        ("tests: [scheduler]", "a store alone does not have scheduler", "syncs"),
+        ("tests: [cluster-health]", "a mechanism of a federation", "members"),
+        ("tests: [syncs]\ndisabled: [syncs]", "while it is `disabled`", "remove it"),
+    ],
+)
+def test_a_mechanism_that_cannot_have_work_is_refused(words, problem, remedy):
+    with pytest.raises(UsageError, match=problem) as raised:
+        load(FOLLOWER + words)
+    assert remedy in raised.value.remedy

@@ -78,7 +78,8 @@ def test_each_named_mechanism_has_to_turn_a_check_red(judge):
 
 
 def test_a_later_seed_counts_only_if_the_check_does_not_fail_with_it_anyway(judge):
-    verdict, _, _ = judge({"syncs-2": "--", "unchanged-2": "+-"})
+    verdict, [line], _ = judge({"syncs-2": "--", "unchanged-2": "+-"})
+    assert "(with seed 2, but not with seed 0)" in line
     assert [each.outcome for each in verdict.controls] == ["tested", "uncontrolled"]
     assert verdict.controls[0].runs[0].folder == "controls/syncs-2"
     assert judge({"syncs-2": "--", "unchanged-2": "--"})[0].status == 2

@@ -18,7 +18,7 @@ def test_every_mechanism_has_work_and_a_control_for_checks_that_exist():
 
 
 def test_the_table_of_the_manual_is_in_step(rewrite):
-    rows = [("mechanism", "without it", "it had no work if"), ("---", "---", "---")]
+    rows = [("mechanism", "without it", "the verdict is unknown if"), ("---", "---", "---")]
     rows += [(f"`{name}`", sentence, WORK[name].lack) for name, sentence in MECHANISMS.items()]
     table = "\n".join(f"| {' | '.join(row)} |" for row in rows)
     marked = f"<!-- controls: mechanisms -->\n\n{table}\n\n<!-- end -->"

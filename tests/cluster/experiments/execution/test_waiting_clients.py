@@ -88,7 +88,9 @@ def test_clients_of_a_machine_that_is_off_are_off_and_come_back():
     assert not [r for r in requests_of(run.operations) if off.since < r.due < off.until]
     assert not [event for event in run.watches if off.since < event.time < off.until]
     assert {o.workload for o in run.operations if o.start > off.until} == {"register", "lock", "watch"}
-    assert run_check("availability", run, within="2s").outcome == "ok"
+    finding = run_check("availability", run, within="2s")
+    assert finding.figures["silence"] < 2
+    assert (finding.outcome, finding.missing) == ("unknown", "risk"), "no client was there to notice the fault"
 
 
 def test_turns_expire_only_if_no_answer_at_all_came_in_time():
