@@ -6,14 +6,12 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._base.cluster_names import split
-from cluster._experiments.checkers.application import Application, changes_reaching_pods, touch_of
+from cluster._experiments.checkers.application import Application, changes_reaching_pods
 from cluster._experiments.checkers.checker import Chances, Missing
 from cluster._experiments.checkers.clients.acknowledged import is_write
 from cluster._experiments.checkers.clients.availability import of_these_clients
-from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import Request, requests_of, workload_of
-from cluster._experiments.checkers.fault_windows import Window, fault_end, hitting, merge_windows, overlaps
-from cluster._experiments.checkers.gaps import Gap, gap
+from cluster._experiments.checkers.fault_windows import Window, counted_windows, fault_end, hitting, overlaps
 from cluster._experiments.checkers.options import Options
 from cluster._experiments.checkers.partition_sides import side_of_client
 from cluster._experiments.history.effects import Names
@@ -41,8 +39,9 @@ def of_requests(run: Run, application: Application | None, options: Options) -> 
     """Counts the requests while the faults had their effect. Returns None if nothing has happened.
 
     If a Service was without pods for longer than the check allows, only the requests in that time could tell."""
-    requests = [each for each in requests_of(run.operations) if of_these_clients(run, each, options)]
-    windows = times_of_effect(run, application)
+    counted, windows = counted_windows(run, options["during"]), times_of_effect(run, application)
+    own = (each for each in requests_of(run.operations) if of_these_clients(run, each, options))
+    requests = [each for each in own if overlaps(span_of(each.operation), counted)]
     if not requests or not windows:
         return None
     when = "while a fault or a change had its effect"
@@ -64,7 +63,7 @@ def times_of_effect(run: Run, application: Application | None) -> list[Window]:
         windows += [(each.time, _end_of(each, run, application)) for each in changes_reaching_pods(run, application)]
     for service in _services(run, application) if windows else ():
         windows += service.shortages(since=min(windows)[0])
-    return merge_windows(windows)
+    return sorted(windows)
 
 
 def _end_of(change: TimelineEvent, run: Run, application: Application) -> float:
@@ -98,15 +97,6 @@ def _break_limits(outages: Sequence[Window], requests: Sequence[Request], option
 def _count(requests: Iterable[Request], windows: Sequence[Window]) -> int:
     sent = (each for each in requests if each.operation.error != CLIENT_OFF)
     return sum(overlaps((each.due, span_of(each.operation)[1]), windows) for each in sent)
-
-
-def unasked(run: Run, application: Application) -> Iterator[Gap]:
-    """Yields the faults on its pods that no request can have noticed."""
-    own = [o for o in run.operations if workload_of(o) in application.workloads and o.error != CLIENT_OFF]
-    spans = [span_of(o) for o in own]
-    on_pods = (fault for fault in hitting(run) if touch_of(run, application, fault) == "pods")
-    if missed := [f"`{fault.name}`" for fault in on_pods if not overlaps(time_of_effect(run, fault), spans)]:
-        yield gap("no-request-during-fault", faults=some_names(list(dict.fromkeys(missed))))
 
 
 # ── reads across a cut ───────────────────────────────────────────────────────────────────────────────────────

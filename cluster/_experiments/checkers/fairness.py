@@ -22,16 +22,18 @@ from cluster._experiments.checkers.application import (
     touch_of,
     without_addons,
 )
-from cluster._experiments.checkers.chances import unasked
+from cluster._experiments.checkers.chances import span_of, time_of_effect
 from cluster._experiments.checkers.checker import STORE, Missing
 from cluster._experiments.checkers.clients.final_readers import some_names
-from cluster._experiments.checkers.fault_windows import hitting, machine_of
+from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.fault_windows import hitting, machine_of, overlaps
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.subjects import Subjects
 from cluster._experiments.checkers.unmodelled import Bearing, has_volume, unmodelled
 from cluster._experiments.checkers.volume_losses import why_spared
 from cluster._experiments.history.effects import ON_CONTROL_PLANE, EffectKind
+from cluster._experiments.history.record import CLIENT_OFF
 from cluster._experiments.history.run import AT_ONCE, EVENT_SPOOLING, InjectedFault, Run
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.faults import POD
@@ -143,9 +145,7 @@ def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, s
     if is_calm:
         yield gap("no-hit" if run.strikes else "no-fault")
     elif applications:
-        yield from _untouched(run, applications)
-        for application in applications:
-            yield from unasked(run, application)
+        yield from (*_untouched(run, applications), *_unasked(run, applications))
     if store and not is_calm and not touching_store(run, faults):
         yield gap("store-untouched")
     yield from _unjudged(run, subjects, applications)
@@ -172,8 +172,19 @@ def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
 
 
 def _was_touched(run: Run, application: Application) -> bool:
-    touches = (touch_of(run, application, fault) for fault in hitting(run))
-    return "pods" in touches or bool(changes_reaching_pods(run, application))
+    return bool(_on_pods(run, application) or changes_reaching_pods(run, application))
+
+
+def _on_pods(run: Run, application: Application) -> list[InjectedFault]:
+    return [fault for fault in hitting(run) if touch_of(run, application, fault) == "pods"]
+
+
+def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
+    """Yields the faults that no request can have noticed."""
+    for each in applications:
+        spans = [span_of(o) for o in run.operations if workload_of(o) in each.workloads and o.error != CLIENT_OFF]
+        if missed := [fault for fault in _on_pods(run, each) if not overlaps(time_of_effect(run, fault), spans)]:
+            yield gap("no-request-during-fault", faults=_listed(missed))
 
 
 def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[Gap]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from itertools import takewhile
 
 from cluster._experiments.checkers.object_checks import Object
 from cluster._experiments.checkers.options import resolve
@@ -16,7 +17,14 @@ _MOST_STATES = 20
 
 
 def without(mechanism: str, scenario: Scenario) -> Scenario:
+    """Switches it off after the awaits with which the timeline begins, since those only wait for the set-up."""
+    first = tuple(takewhile(_awaits_set_up, scenario.timeline))
+    scenario = replace(scenario, warm_up=(*scenario.warm_up, *first), timeline=scenario.timeline[len(first) :])
     return replace(scenario, disabled=(*scenario.disabled, mechanism))
+
+
+def _awaits_set_up(step: Step) -> bool:
+    return step.action == "await" and step.at is None and step.args["condition"].subject != "operations"
 
 
 def _changed(steps: Sequence[Step], change: Callable[[Step], Step]) -> tuple[Step, ...]:

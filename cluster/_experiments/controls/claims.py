@@ -51,7 +51,7 @@ def _belongs_to_faults(finding: Finding, spec: CheckSpec, run: Run) -> bool:
     windows = times_of_effect(run, application)
     if not needs.clients or not shown or not windows:
         return True
-    since, until = windows[0][0], windows[-1][1]
+    since, until = windows[0][0], max(end for _, end in windows)
     has_lasting_harm = any(fault.did("ended", "containers ended", *ON_DISKS) for fault in run.strikes)
     if spec.options.get("during") == "aftermath" or (has_lasting_harm and not needs.requests):
         until = math.inf

@@ -22,7 +22,7 @@ from cluster._experiments.scenario.model import Scenario
 SIMULATED_SEEDS = 3
 """A control that fails in 9 of 10 seeds thus holds by chance in one experiment of a thousand."""
 _UNCHANGED = Control("unchanged", "with nothing switched off", "", lambda scenario: scenario)
-_NO_CONTROL = "Capstan has none that makes it fail in this run"
+_NO_CONTROL = "no control has made it fail"
 
 Play = Callable[[Control, int], tuple[Run, Verdict]]
 """Makes the run of a control with a seed. It raises UsageError if that run is refused."""
@@ -49,7 +49,7 @@ def controlled(scenario: Scenario, run: Run, green: Verdict, play: Play) -> Verd
     for control in map(choice.of_variant, scenario.controls):
         judge.demand(control, of_each=control.checks)
     for control in () if scenario.tests else choice.of_claims(judge.untested_claims(), run):
-        judge.offer(control)
+        judge.record(control, shown={})
     verdict = replace(green, controls=tuple(judge.results("" if scenario.tests else _NO_CONTROL)))
     if not judge.unmet:
         return verdict
@@ -86,11 +86,7 @@ class ControlJudge:
             if not failed:
                 closest = max(runs, key=lambda name: runs[name].said == "unknown")
                 self.unmet.append(f"{closest}: it {predicate(runs[closest])}")
-        self._keep(control, shown)
-
-    def offer(self, control: Control) -> None:
-        """Plays a control once. It counts only for the claims that fail on it."""
-        self._keep(control, {})
+        self.record(control, shown)
 
     def untested_claims(self) -> list[Claim]:
         """Returns those of which no control has said anything yet."""
@@ -107,8 +103,8 @@ class ControlJudge:
             else:
                 yield ControlResult(name, "uncontrolled", tuple(runs), reason)
 
-    def _keep(self, control: Control, shown: dict[str, ControlRun]) -> None:
-        """That any other claim has not failed says nothing about what the experiment tests."""
+    def record(self, control: Control, shown: dict[str, ControlRun]) -> None:
+        """Notes what each claim says on a control. Beside those that are `shown`, only a failure means anything."""
         for name, run in self._played_with(control, self._run.meta.seed).items():
             other = run if run.said == "violated" else replace(run, tests="")
             self._runs[name].append(shown.get(name, other))

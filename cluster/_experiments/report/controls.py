@@ -15,8 +15,8 @@ def control_lines(verdict: Verdict, *, details: bool = True) -> list[str]:
                 groups.setdefault(predicate(run, details=details), []).append(result.check)
     lines = [f"{', '.join(names)}: {'Each' if names[1:] else 'It'} {text}." for text, names in groups.items()]
     if rest := [result.check for result in verdict.controls if result.reason]:
-        these = "these fail" if rest[1:] else "it fail"
-        lines.append(f"{', '.join(rest)}: Capstan has no control that makes {these} here, so the verdict stays.")
+        these = "them" if rest[1:] else "it"
+        lines.append(f"{', '.join(rest)}: No control has made {these} fail, which leaves the verdict as it is.")
     return lines
 
 

@@ -140,7 +140,7 @@ def longest_silence(run: Run, requests: Iterable[Request], windows: Sequence[Win
         site = found[0].operation.site
         stops = [effect.since for effect in switched_off if site in effect.targets]
         stops = sorted([*stops, *(r.operation.end for r in found if r.outcome == "ok"), end])
-        for request in found:
+        for request in (each for each in found if each.outcome != "ok" or each.latency > 0):
             at = min(bisect.bisect_right(stops, request.due), len(stops) - 1)
             for since, until in windows:
                 since, until = max(since, request.due), min(until, stops[at])

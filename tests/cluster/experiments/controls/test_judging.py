@@ -97,16 +97,14 @@ def test_a_control_that_is_unknown_or_refused_or_cut_short_proves_nothing(judge,
 @pytest.mark.parametrize("offered", [(), ("syncs",)], ids=["no work", "it holds"])
 def test_without_a_named_mechanism_the_verdict_stays_and_one_line_says_so(judge, offered):
     verdict, lines, played = judge({}, (), offered)
-    assert lines == [
-        "lost-writes, linearizable: Capstan has no control that makes these fail here, so the verdict stays."
-    ]
+    assert lines == ["lost-writes, linearizable: No control has made them fail, which leaves the verdict as it is."]
     assert (verdict.status, len(played)) == (0, len(offered))
 
 
 def test_without_a_named_mechanism_a_failure_is_still_reported(judge):
     verdict, [failed, held], _ = judge({"syncs-0": "-+"}, (), ("syncs", "quorums"))
     assert failed == "lost-writes: It fails when disks ignore syncs, so this experiment tests syncs."
-    assert held.startswith("linearizable: Capstan has no control")
+    assert held.startswith("linearizable: No control has made it fail")
     assert [each.outcome for each in verdict.controls] == ["tested", "uncontrolled"]
 
 

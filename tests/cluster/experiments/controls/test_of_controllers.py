@@ -211,3 +211,13 @@ def test_endpoints_may_lag_during_a_managers_failover_and_no_longer(disabled, ou
     scenario = load(experiment([NGINX], "endpoints nginx = 2", timeline, checks, masters=3, profile="kubernetes"))
     _, verdict = play(replace(scenario, disabled=disabled), 0)
     assert [result.finding.outcome for result in verdict.results] == [outcome, outcome]
+
+
+@pytest.mark.slow
+def test_a_control_keeps_its_mechanism_until_the_first_awaits_have_held():
+    timeline = """[{await: pods job-name=once running = 1, within: 5s}, delete: 'pods:job-name=once',
+        {await: job once is complete, within: 8s}]"""
+    objects = [manifest("batch/v1", "Job", "once", job(2, completions=2))]
+    text = experiment(objects, "all nodes are Ready", timeline, "faults-hit", duration="1s")
+    verdict = with_controls(naming(text, "job-controller"))
+    assert (verdict.outcome, verdict.controls[0].outcome) == ("holds", "tested"), verdict.reason
