@@ -45,7 +45,9 @@ def _bears_on(control: Control, claims: Sequence[Claim]) -> bool:
     """Returns whether it can turn one of them red. The store's clients meet only the store, and no others meet it."""
     is_of_store = control.key in WORK and WORK[control.key].components == ("store",)
     foreign = "application" if is_of_store else "store"
-    return any(claim.check.check in control.checks and claim.finding.about != foreign for claim in claims)
+    fitting = (claim for claim in claims if claim.check.check in control.checks and claim.finding.about != foreign)
+    steps = (claim.check.options.get("step") for claim in fitting)  # an await of operations only paces the timeline
+    return any(step is None or step.args["condition"].subject != "operations" for step in steps)
 
 
 def _kills_that_keep_volumes(run: Run) -> list[InjectedFault]:

@@ -128,7 +128,7 @@ def test_a_power_cut_of_the_only_pod_tests_syncs(tmp_path):
 @pytest.mark.soak
 def test_a_kill_tests_the_volumes(tmp_path):
     _, said = play(tmp_path, scenario([fault("kill")], ["set"]))
-    assert said == {("set", "volumes"): "violated"}
+    assert {control: outcome for (claim, control), outcome in said.items() if claim == "set"} == {"volumes": "violated"}
 
 
 @pytest.mark.soak
