@@ -1,6 +1,6 @@
 """Decides whether the verdict of a mutant may stand.
 
-A mutant is refused, unknown or violated, or it holds and its short form says what was not tested. It may hold without
+A mutant is refused, unknown or violated, or it holds and its short form says what was not tested or not touched. It may hold without
 that only if it is another fair experiment. That is read from the run's records and from what the tests know about their
 application, without the checkers' own idea of an application or of a touch.
 """
@@ -32,8 +32,10 @@ def assert_no_false_green(run, verdict):
     if verdict.outcome != "holds":
         return
     shown = checked_brief(run, verdict)
-    if verdict.gaps:
-        assert f"Not tested: {verdict.gaps[0]}." in shown
+    if verdict.untested:
+        assert f"Not tested: {verdict.untested[0]}." in shown
+    elif verdict.gaps:  # that the pods were spared is said as a fact
+        assert str(verdict.gaps[0]).lower() in shown.lower()
     else:
         assert not (why := why_unfair(run, verdict)), f"{why}, and yet: {shown}"
         assert verdict.risk

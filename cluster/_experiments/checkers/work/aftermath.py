@@ -40,11 +40,13 @@ class Aftermath:
 
 def _windows(run: Run) -> list[Window]:
     faults = [fault for fault in hitting(run) if not fault.did("made leader")]
-    changes = [fault.since for fault in hitting(run) if fault.did("made leader")]
-    changes += [event.time for event in run.moments if event.role == "change"]
+    changes = [event.time for event in run.moments if event.role == "change"]
     if not faults:
         began, _ = run.meta.phases.get("timeline", (0.0, 0.0))
         return [(began, math.inf)]
+    if not run.meta.tests:  # nothing says that the experiment is about its faults and not about its changes
+        return [(min([faults[0].since, *changes]), math.inf)]
+    changes += [fault.since for fault in hitting(run) if fault.did("made leader")]
     windows = []
     for fault in faults:
         end = fault_end(fault, run)

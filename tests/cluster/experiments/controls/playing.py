@@ -37,7 +37,7 @@ def outcomes(given, seed=0):
     played, found = {}, {}
     for claim in claims(scenario, run, verdict):
         found[claim.name] = {}
-        for control in choice.of_claims([claim], run):
+        for control in reversed(list(choice.of_claims([claim], run))):
             if "violated" in found[claim.name].values():
                 break
             if control.key not in played:
