@@ -1,8 +1,8 @@
 """Decides whether the verdict of a mutant may stand.
 
-A mutant is refused, unknown or violated, or it holds and its short form says what was not tested or not touched. It may hold without
-that only if it is another fair experiment. That is read from the run's records and from what the tests know about their
-application, without the checkers' own idea of an application or of a touch.
+A mutant is refused, unknown or violated, or it holds and its short form says what was not tested or not touched. It
+may hold without that only if it is another fair experiment. That is read from the run's records and from what the tests
+know about their application, without the checkers' own idea of an application or of a touch.
 """
 
 import math
