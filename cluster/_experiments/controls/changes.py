@@ -13,7 +13,7 @@ from cluster._experiments.history.run import InjectedFault
 from cluster._experiments.scenario.model import Scenario, Step
 
 _MOST_STATES = 20
-"""Without syncs, one of the first crash states loses a write, and each further one costs a start of the program."""
+"""The crash states that a control tries. One of the first loses a write, and each costs a start of the program."""
 
 
 def without(mechanism: str, scenario: Scenario) -> Scenario:

@@ -43,7 +43,7 @@ class Identity(NamedTuple):
 
     @property
     def names(self) -> set[str]:
-        """Its two IDs, and those from releases that took a pod for a singleton by its name or its settings."""
+        """Returns its two IDs, and those of releases that took a pod for a singleton by its name or its settings."""
         return {*self, *(re.sub(f"^{OneReplica.key}/", f"{SingleInstance.key}/", id) for id in self)}
 
     @property
