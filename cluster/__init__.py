@@ -21,7 +21,9 @@ says which part may import which.
 """
 
 from cluster._base import compiled
+from cluster._base.compiled import dataclass_methods
 from cluster._legacy.finder import install
 
 install(__name__)
+dataclass_methods.defer()
 compiled.select(compiled.PLAIN)

@@ -1,0 +1,56 @@
+"""Lets the generated methods of our dataclasses be compiled when they are first used.
+
+Before Python 3.13, `dataclasses` compiles up to six pieces of source for each class, which was a third of the time of
+our imports. A run calls about one in ten of these methods. The standard library still writes and compiles each of them,
+only later, and the dataclasses of other packages are left alone.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import sys
+from collections.abc import Callable
+from functools import cached_property, partial
+from typing import Any
+
+_OURS = ("cluster.", "nodes.", "store.")
+_Function = Callable[..., Any]
+
+
+class _Deferred:
+    """Stands for a method in its class until the first look-up, which puts the method there."""
+
+    def __init__(self, name: str, create: Callable[[], _Function]) -> None:
+        self.__name__ = name
+        self._create = create
+
+    @cached_property
+    def __wrapped__(self) -> _Function:
+        """The method. `inspect` looks for it under this name."""
+        return self._create()
+
+    def __get__(self, instance: object, owner: type) -> Any:
+        method = self.__wrapped__
+        for base in owner.__mro__:
+            if vars(base).get(self.__name__) is self:
+                method.__qualname__ = f"{base.__qualname__}.{self.__name__}"
+                setattr(base, self.__name__, method)
+        return method.__get__(instance, owner)
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        """Serves those that wrap the method without looking it up, as `dataclasses` does with `__repr__`."""
+        return self.__wrapped__(*args, **kwargs)
+
+
+def _create_later(create: Callable[..., _Function], name: str, *args: Any, **options: Any) -> _Function:
+    module = (options.get("globals") or {}).get("__name__", "")
+    if module.startswith(_OURS):
+        return _Deferred(name, partial(create, name, *args, **options))
+    return create(name, *args, **options)
+
+
+def defer() -> None:
+    """Takes effect for the classes that are defined afterwards."""
+    if sys.version_info < (3, 13):  # these releases get no changes any more, so their private function stays as it is
+        names = vars(dataclasses)
+        names["_create_fn"] = partial(_create_later, names["_create_fn"])
