@@ -43,7 +43,12 @@ def load(name: str) -> object:
     if name not in PLACES:
         raise AttributeError(f"module 'capstan' has no attribute {name!r}")
     check_names()
-    return getattr(importlib.import_module(PLACES[name]), name)
+    if PLACES[name] in sys.modules:
+        return getattr(importlib.import_module(PLACES[name]), name)
+    from cluster._entrances.admin.long_lived import long_lived
+
+    with long_lived():
+        return getattr(importlib.import_module(PLACES[name]), name)
 
 
 def check_names() -> None:

@@ -68,16 +68,22 @@ MODULES = (
     "cluster._kubernetes.scheduler.component",
     "nodes._kubelet.component",
     "nodes._kubelet.https.listener",
+    "nodes._kubelet.recovery",
     "nodes._proxy.component",
+    "nodes._proxy.health",
     "nodes._proxy.programmer",
     "nodes._network.datapath.component",
+    "nodes._runtime.container_runtime",
+    "nodes._runtime.process",
+    "nodes._runtime.simulated_program",
     "nodes._runtime.programs.nginx",
     "nodes._runtime.programs.redis",
     "nodes._runtime.programs.hello",
     "nodes._runtime.programs.placeholder",
     "nodes._runtime.programs.shim",
 )
-"""Imported once by the fork server, so that each process starts with them."""
+"""Imported once by the fork server, so that each process starts with them. Besides the components, these are the
+modules that they import only when they need them."""
 ENGINE_MODULES = {
     "etcd": ("store.engines.etcd.client",),
     "raftos": ("store.engines.raftos.member",),

@@ -8,6 +8,7 @@ reports the disks in use; `eviction` ends pods when the node runs short.
 from __future__ import annotations
 
 import asyncio
+from typing import TYPE_CHECKING
 
 from cluster._base.cluster_names import in_world
 from cluster._kubernetes.api import quantity
@@ -27,16 +28,15 @@ from nodes._kubelet.nodeagent import NodeAgent
 from nodes._kubelet.pod_metrics import PodMetricsReader
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.port_forward import PortForwarder
-from nodes._kubelet.recovery import Recoveries
 from nodes._kubelet.runtime import Container, Runtime, RuntimeFailure
 from nodes._kubelet.server import KubeletServer
 from nodes._kubelet.stats import StatsProvider
-from nodes._runtime.container_runtime import ContainerRuntime
-from nodes._runtime.forked import ForkedRuntime
-from nodes._runtime.process import ProcessRuntime
 from nodes._runtime.simulated import SimulatedRuntime
 from nodes._runtime.simulated_load import no_simulated_load, simulated_load
 from nodes._runtime.stages import parse_stages
+
+if TYPE_CHECKING:
+    from nodes._runtime.forked import ForkedRuntime
 
 __all__ = ["Config", "run"]
 
@@ -51,19 +51,22 @@ async def run(host: Host, config: Config) -> None:
     rpc = Rpc(host, keepalive=config.timing.watch_keepalive, is_aligned=config.timing.is_aligned)
     client = Client(rpc, config.apiservers, timeout=config.timing.request_timeout, user=f"system:node:{config.node}")
     client.event_delay = config.report_delay
-    runtime = _runtime(host, config)
+    forked = None if config.runtime == "simulated" else _forked_runtime(host, config)
+    runtime: Runtime = forked or _simulated_runtime(host, config)
     async with asyncio.TaskGroup() as group:
         context = KubeletContext.of(host, config, client, runtime, group)
         pods = PodManager(context)
         evictions = EvictionManager(context, pods)
         pods.adopt(await _open(host, runtime, pods, evictions))
         host.links.on_change(pods.follow_rules)
-        epoch = runtime.epoch() if isinstance(runtime, ForkedRuntime) else ""
+        epoch = forked.epoch() if forked else ""
         agent = NodeAgent(context, await boot_id(host, epoch))
         KubeletServer(context, pods).register(rpc)
         PortForwarder(context, pods).register(rpc)
-        if isinstance(runtime, ForkedRuntime):
-            Recoveries(context, pods, runtime).register(rpc)
+        if forked:
+            from nodes._kubelet.recovery import Recoveries
+
+            Recoveries(context, pods, forked).register(rpc)
         load = simulated_load if config.runtime == "simulated" else no_simulated_load
         StatsProvider(context, pods, load).register(rpc)
         PodMetricsReader(context, pods, load).register(rpc)
@@ -91,11 +94,16 @@ async def run(host: Host, config: Config) -> None:
         await context.disks.run()
 
 
-def _runtime(host: Host, config: Config) -> Runtime:
-    if config.runtime != "simulated":
-        kind = ContainerRuntime if config.runtime == "container" else ProcessRuntime
-        machine = in_world(cluster_of_host(host), host.machine)
-        return kind(machine, config.container_socket, config.root, config.images, config.node_ip)
+def _forked_runtime(host: Host, config: Config) -> ForkedRuntime:
+    from nodes._runtime.container_runtime import ContainerRuntime
+    from nodes._runtime.process import ProcessRuntime
+
+    kind = ContainerRuntime if config.runtime == "container" else ProcessRuntime
+    machine = in_world(cluster_of_host(host), host.machine)
+    return kind(machine, config.container_socket, config.root, config.images, config.node_ip)
+
+
+def _simulated_runtime(host: Host, config: Config) -> Runtime:
     if cpu := cpu_of(host):
         cores = quantity.resources(config.capacity).get("cpu", 0) / 1000
         cpu.attach(cores, lambda decision: record(host, decision))

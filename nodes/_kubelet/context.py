@@ -27,7 +27,6 @@ from nodes._kubelet.runtime import Runtime, VolumeStore
 from nodes._kubelet.volume_sources import VolumeSources
 from nodes._network.ipam import Pool
 from nodes._runtime.simulated_volumes import SimulatedVolumes
-from nodes._runtime.volume_folders import VolumeFolders
 
 ADDRESS_REST = 10.0
 """Seconds before another pod gets the address of a pod that has ended, if others are free."""
@@ -62,7 +61,7 @@ class KubeletContext:
         self.settings = settings_of(self.config.settings, self.config.capacity)
         self._last_address = LastAddress(self.host.disk)
         self.pool.resume_after(self._last_address.saved)
-        self.volume_store = VolumeFolders(self.config.root) if self.config.root else SimulatedVolumes()
+        self.volume_store = _volume_store(self.config.root)
         self.volume_sources = VolumeSources(self.client, self.host.clock, self.config.timing.volume_refresh / 2)
         self.disks = NodeDisks(self.host, self.config, self.client, self.volume_store)
 
@@ -122,3 +121,11 @@ class KubeletContext:
         self.admitted.pop(uid, None)
         self.host_ports.pop(uid, None)
         self.pool.release(uid, self.host.clock.monotonic())
+
+
+def _volume_store(root: str) -> VolumeStore:
+    if not root:
+        return SimulatedVolumes()
+    from nodes._runtime.volume_folders import VolumeFolders  # the simulator has no folders
+
+    return VolumeFolders(root)

@@ -11,15 +11,17 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._kubernetes.api import meta, selectors, views
 from cluster._world.rpc import Request, Rpc
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.runtime import Pipe, RuntimeFailure
+
+if TYPE_CHECKING:
+    from nodes._kubelet.podworker import PodWorker
 
 TIMEOUT = 1.0
 """Seconds for one page."""

@@ -5,14 +5,19 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from cluster._kubernetes.api import meta
-from nodes._kubelet.container_lifecycle import KILL_RETRY
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.podstate import LEAST_GRACE
-from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.runtime import Container, RuntimeFailure
+
+if TYPE_CHECKING:
+    from nodes._kubelet.podworker import PodWorker
+
+_ORPHAN_RETRY = 1.0
+"""Seconds between attempts to remove the containers of a pod that is gone."""
 
 
 class PodManager:
@@ -53,6 +58,8 @@ class PodManager:
             return
         worker = self._workers.get(meta.uid_of(new))
         if worker is None:
+            from nodes._kubelet.podworker import PodWorker  # a node becomes Ready without the code for pods
+
             found = self._found.pop(meta.uid_of(new), [])
             worker = self._workers[meta.uid_of(new)] = PodWorker(self._context, new, found, self._forget)
             worker.schedule_sync()
@@ -89,7 +96,7 @@ class PodManager:
             except RuntimeFailure as failure:
                 self._context.host.note("orphan-stays", {"pod": uid, "error": failure.message})
                 orphans.append(uid)  # it may use a disk, which must not be reported as free
-                await asyncio.sleep(KILL_RETRY)
+                await asyncio.sleep(_ORPHAN_RETRY)
             else:
                 self._context.release(uid)
                 self._context.host.note("orphan-removed", {"pod": uid})

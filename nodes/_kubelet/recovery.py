@@ -15,7 +15,7 @@ import itertools
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import StatusError
 from cluster._world.rpc import Request, Rpc
@@ -27,7 +27,9 @@ from nodes._kubelet.pods import PodManager
 from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.probes import Purpose, parse_probes, with_address
 from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQuery, RuntimeFailure, Volume
-from nodes._runtime.forked import ForkedRuntime
+
+if TYPE_CHECKING:
+    from nodes._runtime.forked import ForkedRuntime
 
 _FIRST_ATTEMPT = 1_000_000
 """The attempts of the pod's worker stay below this one."""

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, Literal, Protocol
+from typing import TYPE_CHECKING, Any, Literal, Protocol
 
-from cluster._containers.simulated.manifest import Manifest
+if TYPE_CHECKING:
+    from cluster._containers.simulated.manifest import Manifest
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -18,15 +18,17 @@ Timeout (an exec that did not end; it was killed), ServiceUnavailable (the runti
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
 from cluster._world.rpc import Request, Rpc, Sender
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.runtime import ContainerKey, LogQuery, RuntimeFailure, Session
+
+if TYPE_CHECKING:
+    from nodes._kubelet.podworker import PodWorker
 
 CHUNK = 256 * 1024
 """Bytes of one stream item."""

@@ -14,15 +14,17 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
 from cluster._world.rpc import Request, Rpc
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.runtime import ContainerKey, ResourceUsage, RuntimeFailure
+
+if TYPE_CHECKING:
+    from nodes._kubelet.podworker import PodWorker
 
 LEAST = 1.0
 """Least time between two samples for a rate, in seconds."""

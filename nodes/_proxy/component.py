@@ -25,7 +25,6 @@ from cluster._world.member_host import cluster_of_host
 from cluster._world.rpc import Request, Rpc
 from nodes._proxy.balance import MODES, EndpointBalancer
 from nodes._proxy.decisions import routed
-from nodes._proxy.health import HealthServers
 from nodes.proxy.table import Changes, ServiceTable
 
 if TYPE_CHECKING:
@@ -78,6 +77,8 @@ async def serve(host: Host, config: Config, new_proxy: Callable[[Rpc], Proxy]) -
     informers.cache.on_change("EndpointSlice", proxy.slice_changed)
     rpc.serve("proxy.health", partial(proxy.health, informers))
     if config.forward:
+        from nodes._proxy.health import HealthServers  # the simulator has no sockets
+
         health = HealthServers(host, config.node_ip, proxy.table, config.container_socket)
         informers.cache.on_change("Service", health.service_changed)
     try:

@@ -16,8 +16,6 @@ from cluster._base.errors import UsageError
 from cluster._kubernetes.api.network_policy import PolicySet
 from cluster._world.host import Host
 from cluster._world.proc.layout import CONTROL_SOCKET, NETWORK_SOCKET
-from cluster._world.proc.network.link import start_request
-from cluster._world.proc.supervisor.control_protocol import ControlClient, FrameProtocol
 from nodes.proxy.table import ServiceAddress, ServiceTable
 
 RETRY = Backoff(0.01, 2.0)
@@ -44,6 +42,8 @@ class Programmer:
 
     async def run(self) -> None:
         """For ever: starts the data path whenever there is none, and gives it everything."""
+        from cluster._world.proc.supervisor.control_protocol import FrameProtocol
+
         loop = asyncio.get_running_loop()
         failures = 0
         while True:
@@ -79,6 +79,9 @@ class Programmer:
 
     async def start_data_path(self) -> None:
         """Unless it runs."""
+        from cluster._world.proc.network.link import start_request
+        from cluster._world.proc.supervisor.control_protocol import ControlClient
+
         with suppress(UsageError):  # the cluster is going down
             supervisor = await ControlClient.open(self._container_socket.with_name(CONTROL_SOCKET))
             try:

@@ -14,11 +14,10 @@ from collections import Counter
 from collections.abc import AsyncIterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from cluster._base.errors import UsageError
 from cluster._containers.simulated.footprint import DISK, MEMORY, Use, stated_uses
-from cluster._containers.simulated.manifest import Manifest, network_handler
 from cluster._kubernetes.api.placeholders import GUESS_ID
 from cluster._world.cpu.machine import cpu_of
 from cluster._world.host import VOLATILE, Host
@@ -48,7 +47,6 @@ from nodes._runtime.simulated_cpu import add_to_cpu
 from nodes._runtime.simulated_faults import FaultState, SimulatedFaults
 from nodes._runtime.simulated_io import AttachedLog, CannedSession, EchoPipe
 from nodes._runtime.simulated_memory import MemoryUse, next_kill, until_full
-from nodes._runtime.simulated_program import ScriptLog, SimulatedProgram, manifest_from_data, program_of
 from nodes._runtime.stages import (
     ContainerEnd,
     ContainerRun,
@@ -61,6 +59,9 @@ from nodes._runtime.stages import (
     short_name,
     stated_row,
 )
+
+if TYPE_CHECKING:
+    from nodes._runtime.simulated_program import ScriptLog, SimulatedProgram
 
 AGENT_CPU, AGENT_MEMORY = 0.01, 50_000_000
 """Cores and bytes that a simulated kubelet uses."""
@@ -164,6 +165,13 @@ class SimulatedRuntime:
         self._is_use_stated = asyncio.Event()
         self._memory_check: asyncio.TimerHandle | None = None
 
+    def _stored_program(self, image: str, argv: list[str], more: list[Any]) -> SimulatedProgram:
+        from cluster._containers.simulated.manifest import Manifest
+        from nodes._runtime.simulated_program import manifest_from_data, program_of
+
+        manifest = manifest_from_data(more[1]) if more[1:] else Manifest(image, tuple(argv))
+        return program_of(self._stages, manifest)
+
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
         of_this_boot = dict.fromkeys(name for name in self._host.disk.names(VOLATILE) if name != BOOT_FILE)
@@ -176,12 +184,12 @@ class SimulatedRuntime:
                 continue
             if ContainerKey.parse(id) in self._records:
                 continue
-            manifest = manifest_from_data(more[1]) if more[1:] else Manifest(image, tuple(argv))
-            record = _Record(ContainerKey.parse(id), program_of(self._stages, manifest), ip, started, termed, killed)
+            program = self._stored_program(image, argv, more)
+            record = _Record(ContainerKey.parse(id), program, ip, started, termed, killed)
             record.faults = FaultState.from_data(more[0] if more else {})
             self._records[record.key] = record
             self._images[image] = record.program.behaviour.size
-            self._own_images |= {image} if manifest.own_image else set()
+            self._own_images |= {image} if program.manifest.own_image else set()
             end = record.life().ends_at
             record.lasting = name.startswith(_EXITS)
             record.once = _STARTS + id in starts
@@ -217,6 +225,9 @@ class SimulatedRuntime:
         return Image(image_id(image), behaviour.size, present)
 
     async def start(self, spec: ContainerSpec) -> Container:
+        from cluster._containers.simulated.manifest import Manifest
+        from nodes._runtime.simulated_program import program_of
+
         known = self._records.get(spec.key)
         if known is None:
             manifest = spec.simulated or Manifest(spec.image, spec.command, spec.args)
@@ -357,6 +368,8 @@ class SimulatedRuntime:
 
     def _answers(self, record: _Record, kind: str, detail: Mapping[str, Any]) -> bool:
         """Returns whether this container lets a probe succeed. Where that is not known, it is assumed."""
+        from cluster._containers.simulated.manifest import network_handler
+
         if record.program.is_stated:
             return serving(record.run, record.started_at, self._host.clock.now())
         return record.program.model.answers(network_handler("", kind, detail)) is not False
@@ -588,6 +601,8 @@ class SimulatedRuntime:
         )
 
     def _lines(self, record: _Record) -> list[tuple[float, str]]:
+        from nodes._runtime.simulated_program import ScriptLog
+
         until = record.ended.finished_at if record.ended is not None else self._host.clock.now()
         if record.program.is_stated:
             return log_lines(record.run, record.started_at, until)

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.config import parse
 from cluster._containers.images.entry_point import short_name as short_name
-from cluster._containers.simulated.manifest import Manifest
-from cluster._containers.simulated.model import Model, model_of
-from cluster._containers.simulated.shell import Surroundings, follow
+
+if TYPE_CHECKING:
+    from cluster._containers.simulated.model import Model
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,6 +106,10 @@ def find_behaviour(stages: Stages, image: str, argv: Sequence[str]) -> ImageBeha
 
 def run_of_command(argv: Sequence[str]) -> ContainerRun | None:
     """Returns the run of a command line without variables and volumes, or None if the simulator cannot follow it."""
+    from cluster._containers.simulated.manifest import Manifest
+    from cluster._containers.simulated.model import model_of
+    from cluster._containers.simulated.shell import Surroundings, follow
+
     model = model_of(Manifest("busybox", tuple(argv)))
     if model.guess or not argv:
         return None

@@ -8,6 +8,7 @@ only later, and the dataclasses of other packages are left alone.
 from __future__ import annotations
 
 import dataclasses
+import inspect
 import sys
 from collections.abc import Callable
 from functools import cached_property, partial
@@ -42,6 +43,13 @@ class _Deferred:
         return self.__wrapped__(*args, **kwargs)
 
 
+class _Signature:
+    """The docstring that `dataclasses` gives a class without one. Making it compiles `__init__`."""
+
+    def __get__(self, instance: object, owner: type) -> str:
+        return owner.__name__ + str(inspect.signature(owner)).replace(" -> None", "")
+
+
 def _create_later(create: Callable[..., _Function], name: str, *args: Any, **options: Any) -> _Function:
     module = (options.get("globals") or {}).get("__name__", "")
     if module.startswith(_OURS):
@@ -49,8 +57,21 @@ def _create_later(create: Callable[..., _Function], name: str, *args: Any, **opt
     return create(name, *args, **options)
 
 
+def _process(process: Callable[..., type], cls: type, *args: Any, **options: Any) -> type:
+    if cls.__doc__ or not cls.__module__.startswith(_OURS):
+        return process(cls, *args, **options)
+    cls.__doc__ = cls.__name__
+    cls = process(cls, *args, **options)
+    cls.__doc__ = _Signature()  # type: ignore[assignment]
+    return cls
+
+
 def defer() -> None:
     """Takes effect for the classes that are defined afterwards."""
-    if sys.version_info < (3, 13):  # these releases get no changes any more, so their private function stays as it is
+    if sys.version_info < (
+        3,
+        13,
+    ):  # these releases get only security fixes, so their private functions stay
         names = vars(dataclasses)
         names["_create_fn"] = partial(_create_later, names["_create_fn"])
+        names["_process_class"] = partial(_process, names["_process_class"])

@@ -13,7 +13,6 @@ from cluster._kubernetes.addons import kube_dns
 from cluster._kubernetes.addons.install import install
 from cluster._kubernetes.addons.workload import Object
 from cluster._kubernetes.client.client import Client
-from cluster._world.proc.network import seccomp
 
 
 def upstream_servers(option: str) -> str:
@@ -48,6 +47,8 @@ def upstream_of(spec: ClusterSpec) -> str:
 
 
 async def install_dns(client: Client, spec: ClusterSpec) -> None:
+    from cluster._world.proc.network import seccomp
+
     await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, upstream_of(spec)))
     if why := seccomp.unavailable():
         remedy = "use $NAME_SERVICE_HOST, or see docs/reference/containers.md#without-namespaces-the-runtime-process"

@@ -11,6 +11,7 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import waiting
 from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
+from cluster._entrances.admin.long_lived import long_lived
 from cluster._entrances.admin.loops import Caller, ThreadLoop, VirtualLoop
 from cluster._entrances.admin.notebook import clusters
 from cluster._entrances.admin.options import simulated_spec
@@ -115,12 +116,13 @@ class Cluster:
     @classmethod
     def simulated(cls, *, seed: int = 0, **options: Any) -> Cluster:
         """Starts a cluster on virtual time, which passes only during calls. The same seed repeats the same events."""
-        loop = VirtualLoop(seed)
 
         async def start() -> AsyncCluster:
             return AsyncCluster(await RunningCluster.simulated(loop.world, simulated_spec(options)))
 
-        return cls._started(loop, start())
+        with long_lived():
+            loop = VirtualLoop(seed)
+            return cls._started(loop, start())
 
     @staticmethod
     def _started(loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncCluster]) -> Cluster:

@@ -16,7 +16,6 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.session import load_members, load_spec
 from cluster._kubernetes.pki import encryption_at_rest
-from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
 from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.topology import masters, members, workers
 from cluster._world.proc.layout import Layout
@@ -98,7 +97,7 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
 
 def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) -> None:
     """Writes the hub's kubeconfig, which has the context `hub` and one for each member."""
-    from cluster._kubernetes.pki.certificate_store import CA
+    from cluster._kubernetes.pki.certificate_store import CA, CertificateStore
     from cluster._kubernetes.pki.kubeconfig import of_clusters
 
     clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub).members()}
@@ -111,6 +110,8 @@ def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) 
 
 def import_keys(where: Path, file: Path) -> None:
     """For `store restore --keys`: give a new cluster the keys that its data is encrypted with."""
+    from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
+
     encryption_at_rest.read_encryption_config(str(file))
     there = where / PKI / ENCRYPTION_FILE
     if there.exists():

@@ -10,11 +10,9 @@ from types import MappingProxyType
 
 from cluster._base.addresses import split_machine
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin.boot import folders, member_environments, worker_folders
 from cluster._entrances.admin.certificates import make_identities
 from cluster._entrances.admin.fault_list import beside_hosts
 from cluster._entrances.admin.session import Session, load_spec, save_spec, unique
-from cluster._entrances.admin.startup import wait_started
 from cluster._experiments.execution.context import OBSERVER, RunContext, RunEnvironment
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.standing import StandingContext
@@ -60,6 +58,8 @@ class LiveContext(StandingContext):
     """Follows the cluster's file, which other commands change too, and writes its own changes there."""
 
     def __init__(self, session: Session, seed: int = 0) -> None:
+        from cluster._entrances.admin.boot import worker_folders
+
         paths = worker_folders(session.folder, session.world)
         super().__init__(session.world, session.spec, seed, RunEnvironment("proc", session.spec, paths))
         self.session = session
@@ -80,6 +80,8 @@ class LiveContext(StandingContext):
         self._adopt(load_spec(self.session.folder))
 
     def _adopt(self, spec: ClusterSpec) -> None:
+        from cluster._entrances.admin.boot import member_environments
+
         if spec.stores != self._saved.stores:
             self.connected_store = None  # none of the members that it knows may be left
         self.spec = self._saved = self.session.spec = spec
@@ -116,6 +118,8 @@ class LiveContext(StandingContext):
             os.close(lock)
 
     async def boot_anew(self, placed: Placement) -> None:
+        from cluster._entrances.admin.startup import wait_started
+
         await self.world.restart(placed.name)  # `_configure` has renewed what it starts with
         await wait_started(self.session, [placed.name])
 
@@ -130,6 +134,8 @@ class LiveContext(StandingContext):
 
     async def _configure(self) -> None:
         """Renews what members and apiservers start with after a restart. While they run, they ask the store."""
+        from cluster._entrances.admin.boot import folders
+
         world = self.session.world
         hosts = await world.host_statuses()
         for placed in placements(self.spec, folders(self.session.folder, world)):

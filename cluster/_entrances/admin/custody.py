@@ -15,8 +15,7 @@ from typing import Any
 from cluster._base.cluster_names import in_world
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.faults import joint_id
-from cluster._experiments.execution.injector import undo
-from cluster._experiments.execution.named_faults import Act, Name, NamedFaults
+from cluster._experiments.execution.named_faults import Act, Name, NamedFaults, undo
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.scenario.model import Step
 from cluster._world.held_faults.listing import faults_in

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from cluster._base.config import ClusterSpec
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import workers
-from cluster._world.proc.network.blocked_ports import BlockedPort
-from cluster._world.proc.network.ports import local_port
+
+if TYPE_CHECKING:
+    from cluster._world.proc.network.blocked_ports import BlockedPort
 
 Way = Literal["LoadBalancer", "ClusterIP", "ExternalIP", "NodePort"]
 
@@ -33,6 +34,8 @@ class ExposedPort:
 
 def exposed_ports(spec: ClusterSpec, services: Iterable[Object]) -> list[ExposedPort]:
     """Returns the ways to each port, the load balancer first and the workers last. Simulated pods have none."""
+    from cluster._world.proc.network.ports import local_port
+
     if spec.runtime == "simulated":
         return []
     plan = spec.addresses

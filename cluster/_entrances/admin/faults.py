@@ -18,11 +18,8 @@ from cluster._entrances.admin.fault_list import Row, spec_of
 from cluster._entrances.admin.session import Session, hides_faults
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.cordons import lift
-from cluster._experiments.execution.injector import UNDO_TIMEOUT
-from cluster._experiments.execution.named_faults import keeps_list
+from cluster._experiments.execution.named_faults import UNDO_TIMEOUT, keeps_list
 from cluster._experiments.execution.nemesis.action import ActionResult
-from cluster._experiments.execution.nemesis.machine import uncordon
-from cluster._experiments.execution.nemesis.store import clear_alarm
 from cluster._world.held_faults.listing import by_fault, faults_in
 from cluster._world.interface import World
 
@@ -107,11 +104,15 @@ def _places(session: Session, row: Row) -> Iterator[tuple[RunContext, str]]:
 
 
 async def _end_alarm(session: Session, row: Row) -> None:
+    from cluster._experiments.execution.nemesis.store import clear_alarm
+
     for context, _ in _places(session, row):
         await clear_alarm(context)
 
 
 async def _end_cordon(session: Session, row: Row) -> None:
+    from cluster._experiments.execution.nemesis.machine import uncordon
+
     for context, name in _places(session, row):
         if "holder" in row:
             await uncordon(context, [name], row["holder"])

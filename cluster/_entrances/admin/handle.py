@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin import boot, changes, faults, options, startup, waiting
+from cluster._entrances.admin import changes, faults, options, waiting
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports, reachable
@@ -19,25 +19,25 @@ from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.notebook import clusters
 from cluster._entrances.admin.notebook.glance import Glance, glance_at
 from cluster._entrances.admin.notices import notice
-from cluster._entrances.admin.objects import access
 from cluster._entrances.admin.results import FaultInForce, Result, Status
 from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster, place, plan_boot, warn_of
 from cluster._entrances.admin.session import Session
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.injector import Entry, out_of_reach, undo
+from cluster._experiments.execution.named_faults import undo
 from cluster._experiments.execution.nemesis.action import ActionResult
-from cluster._experiments.execution.observer import leader_of
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
 from cluster._world.faults import to_data
 from cluster._world.proc.layout import Layout
-from cluster._world.proc.network.blocked_ports import blocked_ports
 
 if TYPE_CHECKING:
+    from cluster._entrances.admin import boot
     from cluster._entrances.admin.doctor.finding import Finding
+    from cluster._entrances.admin.objects import access
     from cluster._entrances.admin.why import Answer
+    from cluster._experiments.execution.injector import Entry
     from cluster._experiments.history.run import InjectedFault
     from cluster._experiments.scenario.model import Scenario
     from cluster._survive.command.answer import Survival
@@ -53,6 +53,8 @@ class AsyncFault:
     With `lasting`, it ends after so many seconds at the latest. `ids` are those under which `faults` lists it."""
 
     def __init__(self, cluster: AsyncCluster, result: ActionResult, lasting: float = 0.0) -> None:
+        from cluster._experiments.execution.injector import out_of_reach
+
         self.ids = result.ids
         self._timer = asyncio.create_task(self._heal_after(lasting)) if lasting else None
         self._missed = out_of_reach(result.hits)
@@ -71,6 +73,8 @@ class AsyncFault:
 
     async def hits(self) -> int:
         """Counts the messages, requests or processes that it has changed: without any it has shown nothing."""
+        from cluster._experiments.execution.injector import out_of_reach
+
         if self._running.is_usable():
             links = await self._running.injector.links(self._result)
             self._last_hits = sum(link.hit for link in links)
@@ -192,6 +196,8 @@ class AsyncCluster:
         return str(self.folder / KUBECONFIG)
 
     async def status(self) -> Status:
+        from cluster._experiments.execution.observer import leader_of
+
         context = self._running.live
         await context.shape()
         leader = leader_of(await self._running.injector.observer.member_statuses(), self.spec)
@@ -204,6 +210,8 @@ class AsyncCluster:
 
     async def exposed_ports(self, service: str = "", namespace: str = "default") -> Sequence[ExposedPort]:
         """Returns where this machine reaches a Service, or without a name the Services of a namespace ("" for all)."""
+        from cluster._world.proc.network.blocked_ports import blocked_ports
+
         client = await self._running.live.client()
         if service:
             found = [await client.get("Service", service, namespace or "default")]
@@ -245,12 +253,16 @@ class AsyncCluster:
         """Applies a file, a folder, YAML text, an object or a list of objects as kubectl does, and returns the last.
 
         With `merge`, fields that an earlier `apply` has set and this one leaves out are kept."""
+        from cluster._entrances.admin.objects import access
+
         client, done = await self._running.live.client(), list[Object]()
         async for obj in access.apply_all(client, access.documents_of(given), namespace, merge=merge):
             done = [self._wrote(obj)]
         return done[0]
 
     async def get(self, kind: str, name: str, namespace: str = "default") -> Object | None:
+        from cluster._entrances.admin.objects import access
+
         client = await self._running.live.client()
         kind, namespace = await access.locate(client, kind, namespace or "default")
         return await access.unless_missing(client.get(kind, name, namespace))
@@ -259,6 +271,8 @@ class AsyncCluster:
         self, kind: str, namespace: str = "default", labels: str | Mapping[str, str] = ""
     ) -> Sequence[Object]:
         """Returns the objects of a kind in a namespace, or in all if that is "". `labels` is a selector or a dict."""
+        from cluster._entrances.admin.objects import access
+
         if "=" in namespace:
             raise UsageError(f"{namespace!r} is no namespace", place="list", remedy=f"labels={namespace!r}")
         if isinstance(labels, Mapping):
@@ -268,6 +282,8 @@ class AsyncCluster:
         return [*(await client.list(kind, namespace, labels=labels))["items"]]
 
     async def delete(self, kind: str, name: str, namespace: str = "default") -> None:
+        from cluster._entrances.admin.objects import access
+
         client = await self._running.live.client()
         kind, namespace = await access.locate(client, kind, namespace or "default")
         self._wrote(await client.delete(kind, name, namespace))
@@ -388,6 +404,8 @@ class AsyncCluster:
 
     async def add_worker(self, name: str = "", *, wait: bool = True) -> str:
         """Starts one more worker, waits until its node is Ready, and returns its name."""
+        from cluster._entrances.admin import boot, startup
+
         name, hosts = await changes.add_worker(self._running.live, name)
         if isinstance(self._running.context, LiveContext):
             await startup.wait_started(self._running.session, hosts)

@@ -29,7 +29,7 @@ from cluster._entrances.admin.session import load_spec
 from cluster._entrances.admin.store_options import PLACE, check_options, options_of
 from cluster._entrances.admin.subnets import free_subnet
 from cluster._kubernetes.api.core import sysctls
-from cluster._world.proc.text_log import LEVELS
+from cluster._world.proc.log_levels import LEVELS
 
 F = TypeVar("F", bound=Callable[..., Any])
 LIFETIME = click.IntRange(1, 36500)

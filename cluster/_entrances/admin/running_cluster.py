@@ -10,22 +10,20 @@ import os
 import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self
 
 from cluster._base import compiled
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin import boot
 from cluster._entrances.admin.context import LiveContext, SimulatedContext
 from cluster._entrances.admin.custody import SharedCustody
-from cluster._entrances.admin.keeper import Keeper
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import Session, folder, nearest
 from cluster._entrances.admin.subfolders import refuse_from_below
 from cluster._experiments.execution.cluster_hosts import ready_timeout, wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.injector import Entry, Injector, describe_missed, out_of_reach
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import placements, workers
@@ -33,7 +31,10 @@ from cluster._world.interface import World
 from cluster._world.proc.platform import require_linux
 
 if TYPE_CHECKING:
+    from cluster._entrances.admin import boot
+    from cluster._entrances.admin.keeper import Keeper
     from cluster._entrances.admin.strike import OnFault
+    from cluster._experiments.execution.injector import Entry, Injector
     from cluster._experiments.execution.run_log import RunLog
     from cluster._experiments.scenario.model import Scenario
     from cluster._world.sim import SimWorld
@@ -57,7 +58,6 @@ class RunningCluster:
     def __init__(self, context: RunContext, *, attends: bool = True) -> None:
         self.context = context
         context.custody = SharedCustody(context.world, attends=attends)
-        self.injector = Injector(context)
         self.faults: list[HeldFault] = []
         self._started_here = self._closed = False
         self._keeper: Keeper | None = None
@@ -68,6 +68,8 @@ class RunningCluster:
     @classmethod
     async def start(cls, where: Path, keeper: Keeper | None, plan: Callable[[Path], Awaitable[boot.Boot]]) -> Self:
         """Starts a cluster of processes, which `close` stops again."""
+        from cluster._entrances.admin import boot
+
         try:
             await boot.up(where, await plan(where), stop_on_failure=True)
             cluster = await cls.connect(where.name, where.parent.parent)
@@ -127,6 +129,8 @@ class RunningCluster:
             refuse_from_below(self.folder, *words, start=self._found_from)
 
     async def down(self, *, wipe: bool = False) -> None:
+        from cluster._entrances.admin import boot
+
         try:
             if wipe:
                 self.check_may_delete("down", "--wipe")
@@ -166,6 +170,13 @@ class RunningCluster:
 
     # ── what it is ───────────────────────────────────────────────────────────────────────────────────────────
 
+    @cached_property
+    def injector(self) -> Injector:
+        """It brings every action and the reader of scenarios, which a cluster does not need in order to start."""
+        from cluster._experiments.execution.injector import Injector
+
+        return Injector(self.context)
+
     @property
     def live(self) -> RunContext:
         """The context of a cluster that can still be used. Raises UsageError for one that was closed or stopped."""
@@ -202,6 +213,8 @@ class RunningCluster:
 
     async def inject(self, entry: Entry, place: str) -> ActionResult:
         """Carries out an entry, and leaves its fault in force even when this object is closed."""
+        from cluster._experiments.execution.injector import out_of_reach
+
         self.live  # noqa: B018  (UsageError if it is closed)
         result = await self.injector.inject(entry, place)
         if isinstance(self.context, SimulatedContext):
@@ -243,12 +256,16 @@ async def opened(name: str, seed: int = 0, typed: str = "") -> AsyncIterator[Run
 
 
 def warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
+    from cluster._experiments.execution.injector import describe_missed
+
     for line in describe_missed(missed):
         notice(f"warning: {result.name}: {line}")
 
 
 def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
     """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
+    from cluster._entrances.admin.keeper import Keeper
+
     require_linux()
     if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
         raise UsageError(
@@ -261,6 +278,8 @@ def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | 
 
 
 async def plan_boot(where: Path, flags: Mapping[str, Any]) -> boot.Boot:
+    from cluster._entrances.admin import boot
+
     try:
         return boot.plan(where, flags)
     except compiled.PlainCoresNeeded:

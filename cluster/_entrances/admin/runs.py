@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
@@ -52,7 +53,9 @@ from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._kubernetes.topology import member_spec
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import require_linux
-from cluster._world.proc.world import ProcWorld
+
+if TYPE_CHECKING:
+    from cluster._world.proc.world import ProcWorld
 
 PAGE, COMPARISON = "report.html", "comparison.html"
 LARGE = 1 << 50
@@ -227,6 +230,7 @@ async def on_cluster(
         member_environments,
     )
     from cluster._entrances.admin.custody import SharedCustody, knows_owners
+    from cluster._world.proc.world import ProcWorld
 
     spec = spec_to_run_on(where)
     world = await ProcWorld.connect(where)

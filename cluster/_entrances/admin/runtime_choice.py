@@ -9,13 +9,14 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.notices import notice
 from cluster._world.proc.machine_resolver import NAME_SERVER, machine_resolver
-from cluster._world.proc.sandbox import support
 
 LOST = "no real images, and pods see and can change your files, at their own paths"
 
 
 def default_runtime() -> str:
     """Returns `container`, or where the kernel forbids it `process`, with a notice of what is lost."""
+    from cluster._world.proc.sandbox import support
+
     if why := support.unavailable():
         notice(f"warning: containers are plain processes here (--runtime process): {LOST}")
         notice(f"Namespaces are forbidden ({why}); {support.remedy()}.")
@@ -35,11 +36,18 @@ def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any
     return flags | chosen
 
 
-def check_runtime(spec: ClusterSpec) -> None:
-    """Raises UsageError if this machine or the other options rule out the runtime, and warns of what it lacks."""
-    if spec.runtime == "container" and (why := support.unavailable()):
+def _check_namespaces() -> None:
+    from cluster._world.proc.sandbox import support
+
+    if why := support.unavailable():
         remedy = f"{support.remedy()}; or give --runtime process: {LOST}"
         raise UsageError(f"namespaces are forbidden ({why})", place="--runtime container", remedy=remedy, status=1)
+
+
+def check_runtime(spec: ClusterSpec) -> None:
+    """Raises UsageError if this machine or the other options rule out the runtime, and warns of what it lacks."""
+    if spec.runtime == "container":
+        _check_namespaces()
     if spec.pull and spec.runtime != "container":
         remedy = "--runtime container, or --no-pull"
         raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull-images", remedy=remedy)

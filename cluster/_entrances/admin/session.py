@@ -23,18 +23,16 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command
 from cluster._base.state_folder import STATE as STATE
 from cluster._base.state_search import find_cluster, visible_clusters
-from cluster._entrances.admin.whereabouts import elsewhere
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import apiservers, etcd_of, members
 from cluster._world.faults import Link
-from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import require_linux
-from cluster._world.proc.world import ProcWorld
 from cluster._world.rpc import Rpc
 from cluster._world.ruleset import RuleSet
 
 if TYPE_CHECKING:
+    from cluster._world.proc.world import ProcWorld
     from store.engines import Store
 
 SPEC, SPEC_COPY = "cluster.json", "cluster.json.copy"
@@ -96,6 +94,8 @@ def has_run(path: Path) -> bool:
 
 def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     """The cluster's spec, as `up` has saved it."""
+    from cluster._entrances.admin.whereabouts import elsewhere
+
     Layout.of(path).refuse_newer()
     file = path / name
     try:
@@ -188,6 +188,9 @@ class Session:
         return cls(where.name, where.parent.parent, observer=observer)
 
     async def __aenter__(self) -> Session:
+        from cluster._world.proc.launch import is_running
+        from cluster._world.proc.world import ProcWorld
+
         try:
             self._world = await ProcWorld.connect(self.folder)
         except UsageError:

@@ -8,15 +8,11 @@ from collections.abc import Sequence
 from cluster._base.config import ALL_STORE_FLAGS, RAFTOS_REPAIRS, REPAIRED_RAFTOS, ClusterSpec, parse
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
-from cluster._experiments.scenario.sections import STORE_OPTIONS
 from cluster._experiments.scenario.upstream import camel_case, check_etcd_options, check_raftos_options
-from cluster._experiments.scenario.yaml_source import suggest
 from cluster._kubernetes.topology import store_config
-from store._raftos.config import Config as RaftosConfig
 from store.config import Config
 
 PLACE = "--store-option"
-_KNOWN = (*STORE_OPTIONS, *RAFTOS_REPAIRS)
 _COUNTS = frozenset(field.name for field in dataclasses.fields(Config) if field.type == "int")
 
 
@@ -25,9 +21,7 @@ def options_of(words: Sequence[str]) -> dict[str, float]:
     found: dict[str, float] = {}
     for word in words:
         name, equals, text = word.partition("=")
-        plain = "".join(f"_{letter.lower()}" if letter.isupper() else letter for letter in name)
-        if plain not in _KNOWN:
-            raise UsageError(f"the store has no option {name!r}", place=PLACE, remedy=suggest(plain, _KNOWN))
+        plain = _field_of(name)
         if plain in ALL_STORE_FLAGS:
             found[plain] = _flag(name, text)
         elif equals:
@@ -35,6 +29,17 @@ def options_of(words: Sequence[str]) -> dict[str, float]:
         else:
             raise UsageError(f"{name} has no value", place=PLACE, remedy=f"{name}=1000")
     return found
+
+
+def _field_of(name: str) -> str:
+    from cluster._experiments.scenario.sections import STORE_OPTIONS
+    from cluster._experiments.scenario.yaml_source import suggest
+
+    known = (*STORE_OPTIONS, *RAFTOS_REPAIRS)
+    plain = "".join(f"_{letter.lower()}" if letter.isupper() else letter for letter in name)
+    if plain not in known:
+        raise UsageError(f"the store has no option {name!r}", place=PLACE, remedy=suggest(plain, known))
+    return plain
 
 
 def _flag(name: str, text: str) -> bool:
@@ -68,6 +73,8 @@ def check_options(spec: ClusterSpec) -> None:
     if spec.runs_etcd:
         check_etcd_options(spec.store_options, spec.timing, PLACE)
     elif spec.store_options:
+        from store._raftos.config import Config as RaftosConfig
+
         try:
             parse(RaftosConfig if spec.engine == REPAIRED_RAFTOS else Config, store_config(spec), place=PLACE)
         except UsageError as error:

@@ -12,7 +12,6 @@ from contextlib import suppress
 from cluster._base.addresses import machine_ip
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import PORTS
-from cluster._world.proc.supervisor.registry import FIRST_PORT, default_address, is_free
 
 CLAIM_SECONDS = 60.0
 """How long a subnet is kept for the cluster that chose it: longer than that takes to bind its ports."""
@@ -38,6 +37,8 @@ def free_subnet(name: str, taken: Collection[int] = ()) -> int:
 
 
 def _is_unused(subnet: int) -> bool:
+    from cluster._world.proc.supervisor.registry import FIRST_PORT, default_address, is_free
+
     if not is_free(default_address("added", subnet), FIRST_PORT):  # a cluster of added hosts has no master
         return False
     return all(is_free(machine_ip(subnet, m), port) for m in ("master-0", "worker-0") for port in PORTS.values())

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.printable import printable
 from cluster._base.units import parse_duration
-from cluster._experiments.execution.conditions import ConditionEvaluator, as_asked
-from cluster._experiments.execution.injector import Injector
-from cluster._experiments.execution.observer import Observer
-from cluster._experiments.execution.targets import TargetResolver
-from cluster._experiments.scenario.model import Condition
 from cluster._kubernetes.api.core.printers import pod_status
 from cluster._kubernetes.api.meta import name_of, namespace_of
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.conditions import ConditionEvaluator
+    from cluster._experiments.execution.injector import Injector
+    from cluster._experiments.execution.observer import Observer
+    from cluster._experiments.scenario.model import Condition
 
 POLL_SECONDS = 0.05
 MAX_NAMED, MAX_CAUSES = 8, 3
@@ -40,6 +41,10 @@ def timed_out(function: Any, within: float, found: object) -> AssertionError:
 
 async def wait_for(injector: Injector, text: str, within: float) -> None:
     """Returns when the condition holds. Raises AssertionError after `within` seconds."""
+    from cluster._experiments.execution.conditions import ConditionEvaluator
+    from cluster._experiments.execution.observer import Observer
+    from cluster._experiments.execution.targets import TargetResolver
+
     context = injector.context
     condition: Condition = (await injector.read({"await": text}, "wait")).timeline[0].args["condition"]
     if condition.predicate in ("changed", "changed hands"):
@@ -63,6 +68,7 @@ async def wait_for(injector: Injector, text: str, within: float) -> None:
 def _causes(observer: Observer, condition: Condition) -> list[str]:
     """Returns the explainer's headlines about the condition's subjects in one cluster, and what their pods wait for."""
     from cluster._entrances.admin.why import evidence_in_context  # slow imports, which a wait that ends well avoids
+    from cluster._experiments.execution.conditions import as_asked
     from cluster._experiments.why import failed_conditions
     from cluster._experiments.why.explainer import Explainer
 

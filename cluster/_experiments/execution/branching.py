@@ -23,6 +23,8 @@ _LOADED_BY_NAME = (
     "cluster._kubernetes.controllers.manager",
     "cluster._kubernetes.scheduler.component",
     "nodes._kubelet.component",
+    "nodes._kubelet.podworker",
+    "nodes._runtime.simulated_program",
     "nodes._proxy.component",
     "nodes._network.datapath.computed",
 )

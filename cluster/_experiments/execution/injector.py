@@ -21,7 +21,9 @@ from cluster._experiments.execution.cluster_setup import RESHAPING_ACTIONS, chec
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import link_of, rule_links
 from cluster._experiments.execution.fault_notes import note_fault
+from cluster._experiments.execution.named_faults import UNDO_TIMEOUT as UNDO_TIMEOUT
 from cluster._experiments.execution.named_faults import NamedFaults
+from cluster._experiments.execution.named_faults import undo as undo
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.containers import ON_PODS
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
@@ -44,8 +46,6 @@ from cluster._world.ruleset import Count
 Entry = str | Mapping[str, Any]
 """One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
 
-UNDO_TIMEOUT = 30.0
-"""Seconds that undoing one fault may take."""
 _GRACE = 5.0
 """An interrupted fault on real processes has this many seconds to be put in force, so that it can be undone."""
 
@@ -159,16 +159,6 @@ async def _finish_if_cancelled(action: ActionContext, acting: Awaitable[ActionRe
             async with asyncio.timeout(_GRACE):
                 action.half_done = await task
         raise
-
-
-async def undo(result: ActionResult) -> None:
-    """Undoes a fault, unless that has been done. If it fails, it can be tried again."""
-    if result.undo is not None:
-        async with asyncio.timeout(UNDO_TIMEOUT):
-            await result.undo()
-        result.undo = None
-        if result.on_undone is not None:
-            result.on_undone()
 
 
 class Injector:

@@ -19,12 +19,24 @@ from cluster._world.interface import World
 Act = Callable[[], Awaitable[ActionResult]]
 Name = Mapping[str, str]
 """The `key` and the `type` of a fault."""
+UNDO_TIMEOUT = 30.0
+"""Seconds that undoing one fault may take."""
 _numbers = itertools.count(1)
 
 
 async def keeps_list(world: World) -> bool:
     """The supervisor of a cluster that an earlier release has started lists only rules."""
     return bool((await world.call("ping")).get("holds"))
+
+
+async def undo(result: ActionResult) -> None:
+    """Undoes a fault, unless that has been done. If it fails, it can be tried again."""
+    if result.undo is not None:
+        async with asyncio.timeout(UNDO_TIMEOUT):
+            await result.undo()
+        result.undo = None
+        if result.on_undone is not None:
+            result.on_undone()
 
 
 def _gets_name(step: Step) -> bool:

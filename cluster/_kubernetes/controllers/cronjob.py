@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, tzinfo
-from email.utils import formatdate
 from typing import Any
 
 from cluster._kubernetes.api import meta
@@ -179,6 +178,8 @@ def _start(state: _SyncState, plan: PlanBuilder) -> list[Action]:
         return []
     deadline = spec.get("startingDeadlineSeconds")
     if deadline is not None and due + deadline < now:
+        from email.utils import formatdate  # it brings nine modules for this one message
+
         plan.waits.append(waiting(state.cronjob, "cron-missed", due=meta.timestamp(due), seconds=deadline))
         text = f"Missed scheduled time to start a job: {formatdate(due).replace('-0000', '+0000')}"
         return [state.emit("Warning", "MissSchedule", text)]

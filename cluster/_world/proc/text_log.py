@@ -15,8 +15,8 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._world.journal_text import describe, level_of, timestamp
+from cluster._world.proc.log_levels import LEVELS as LEVELS
 
-LEVELS = ("debug", "info", "warning", "error")
 MAX_BYTES, FILES = 10_000_000, 5
 """Of one file, and how many a process has: NAME.log, and the older NAME.log.1 to .4."""
 _LONGEST_HEAD = 300

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.kubelet_settings import MEMORY, STORAGE, Threshold
@@ -17,14 +18,16 @@ from nodes._kubelet.observed_state import PodFailure
 from nodes._kubelet.pod_timers import sleep_until_tick
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.podstate import TERMINAL
-from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.runtime import Container, ContainerKey, RuntimeFailure, Volume
+
+if TYPE_CHECKING:
+    from nodes._kubelet.podworker import PodWorker
 
 _TRANSITION, _CLEANUP_POLL = 30, 0.1
 """Kubernetes' 5 minutes and 1 second, counted in intervals of 10 seconds so that they follow the profile."""
 _CLEANUP_TIMEOUT = 30.0
 
-Measured = Mapping[PodWorker, PodUsage]
+Measured = Mapping["PodWorker", PodUsage]
 
 
 class EvictionManager:

@@ -20,7 +20,6 @@ from cluster._entrances.admin.results import FaultInForce
 from cluster._entrances.admin.running_cluster import RunningCluster
 from cluster._entrances.admin.session import hides_faults
 from cluster._world.interface import HostStatus, World
-from cluster._world.proc.world import ProcWorld
 
 PATIENCE = 3.0
 """Seconds for which a cell waits for the supervisor of a cluster of processes."""
@@ -58,6 +57,8 @@ async def _ask_in_time(where: Path) -> Glance:
 
 
 async def _ask_supervisor(where: Path) -> Glance:
+    from cluster._world.proc.world import ProcWorld
+
     world = await ProcWorld.connect(where)
     try:
         hosts = await world.host_statuses()

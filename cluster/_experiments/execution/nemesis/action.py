@@ -6,21 +6,23 @@ import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, is_dataclass
 from random import Random
-from typing import Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.context import COMMANDS, RunContext
 from cluster._experiments.execution.nemesis.programs import Hit, Reach
-from cluster._experiments.execution.observer import Observer
-from cluster._experiments.execution.targets import Drawn, TargetKind, TargetResolver
-from cluster._experiments.history.effects import Absence
-from cluster._experiments.history.run import Eviction
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Step, Target
 from cluster._kubernetes.api.meta import deleting, key_of
 from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import POD, Rule
-from cluster._world.power import VolumeLoss
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.observer import Observer
+    from cluster._experiments.execution.targets import Drawn, TargetKind, TargetResolver
+    from cluster._experiments.history.effects import Absence
+    from cluster._experiments.history.run import Eviction
+    from cluster._world.power import VolumeLoss
 
 Found = TypeVar("Found")
 Undo = Callable[[], Awaitable[None]]

@@ -27,7 +27,6 @@ from cluster._experiments.scenario.semantics import walk_steps
 from cluster._kubernetes.api.federation.names import CLUSTERSET_DOMAIN, IMPORTED_SERVICE, imported_service
 from cluster._kubernetes.api.meta import key_of, labels_of, name_of
 from cluster._world.proc.layout import NETWORK_SOCKET
-from cluster._world.proc.network.resolver import resolve
 
 Request = Callable[[WorkloadClient, Any, str], Awaitable[OperationResult]]
 """Sends one request, given the API client and the Service's name. It raises StatusError unless that is answered."""
@@ -235,6 +234,8 @@ def _address(client: WorkloadClient, target: ServiceTarget) -> tuple[str, int]:
 
 
 async def _resolve(client: WorkloadClient, target: ServiceTarget) -> str:
+    from cluster._world.proc.network.resolver import resolve
+
     domain = CLUSTERSET_DOMAIN if target.is_imported else CLUSTER_DOMAIN
     plan, name = client.context.spec.addresses, f"{target.name}.{target.namespace}.svc.{domain}"
     client.context.log.traffic.dials(client.workload, client.site, plan.dns_ip, DNS_PORT)

@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Callable
 from datetime import date, datetime
 from fractions import Fraction
+from functools import cache
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -263,8 +264,8 @@ def _uri(text: str) -> object:
 
 
 def _matches(pattern: str) -> Callable[[str], bool]:
-    compiled = re.compile(pattern)
-    return lambda text: compiled.fullmatch(text) is not None
+    compiled = cache(lambda: re.compile(pattern))  # few schemas name a format
+    return lambda text: compiled().fullmatch(text) is not None
 
 
 def _isbn(length: int, text: str) -> bool:

@@ -1,0 +1,65 @@
+"""A simulation imports only what it uses, and a process that forks others has imported what they will use."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+FOR_PROCESSES = (
+    *("zmq", "uvloop", "aiohttp", "resource", "cryptography", "jwt"),
+    *(f"cluster._world.proc.{name}" for name in ("launch", "world", "transport", "supervisor", "sandbox", "volumes")),
+    *(f"nodes._runtime.{name}" for name in ("forked", "process", "container_runtime", "programs")),
+    "cluster._entrances.admin.boot",
+    "cluster._kubernetes.apiserver.rest.server",
+)
+FOR_LATER = (
+    "yaml",
+    "ctypes",
+    *(f"cluster._experiments.{name}" for name in ("report", "why", "checkers.checker", "scenario.reader")),
+    *(f"cluster._experiments.execution.{name}" for name in ("injector", "conditions", "nemesis.registry", "workloads")),
+    "nodes._kubelet.podworker",
+    "nodes._runtime.simulated_program",
+)
+"""These come with the first manifest, pod, condition or fault."""
+NAMES_OF_THE_MACHINE = ("layout", "log_levels", "machine_resolver", "platform", "remove_tree")
+"""All that a simulated cluster loads of the world of processes. These modules import no other part of it."""
+
+
+def loaded_by(program):
+    done = subprocess.run(
+        [sys.executable, "-c", f"{program}\nimport sys\nprint(*sys.modules)"],
+        cwd=ROOT,
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    )
+    return set(done.stdout.split())
+
+
+def test_a_simulated_cluster_starts_without_what_it_does_not_use():
+    loaded = loaded_by("import capstan\ncapstan.Cluster.simulated().close()")
+    assert "nodes._kubelet.component" in loaded
+    assert loaded & {*FOR_PROCESSES, *FOR_LATER} == set()
+    of_processes = {name for name in loaded if name.startswith("cluster._world.proc.")}
+    assert of_processes <= {f"cluster._world.proc.{name}" for name in NAMES_OF_THE_MACHINE}
+
+
+def test_a_simulated_run_does_without_the_world_of_processes():
+    loaded = loaded_by("import capstan\ncapstan.run('failover-off', world='sim')")
+    assert "nodes._kubelet.podworker" in loaded
+    assert loaded & set(FOR_PROCESSES) == set()
+
+
+def test_the_names_of_unused_modules_exist():
+    assert loaded_by(f"for name in {(*FOR_PROCESSES, *FOR_LATER)}: __import__(name)")
+
+
+def test_the_fork_server_has_what_components_import_late():
+    loaded = loaded_by("from cluster._kubernetes.topology import MODULES\nfor name in MODULES: __import__(name)")
+    late = {
+        *(f"nodes._kubelet.{name}" for name in ("podworker", "recovery")),
+        *(f"nodes._runtime.{name}" for name in ("container_runtime", "process", "simulated_program", "volume_folders")),
+        *("nodes._proxy.health", "cluster._world.proc.network.link", "cluster._world.proc.supervisor.control_protocol"),
+        "email.utils",
+    }
+    assert late - loaded == set()
