@@ -222,6 +222,7 @@ def _has(cls: type, member: str) -> bool:
 
 
 def _wrap(cls: type, name: str, decorate: Callable[[Any], Any]) -> None:
+    getattr(cls, name)  # only a look-up compiles the generated method of a dataclass
     method = inspect.getattr_static(cls, name)
     is_bound = isinstance(method, classmethod | staticmethod)
     setattr(cls, name, type(method)(decorate(method.__func__)) if is_bound else decorate(method))
