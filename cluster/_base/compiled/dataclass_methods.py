@@ -50,11 +50,20 @@ class _Signature:
         return owner.__name__ + str(inspect.signature(owner)).replace(" -> None", "")
 
 
+def _is_ours(argument: object) -> bool:
+    """Returns whether this is the namespace of one of our modules."""
+    return type(argument) is dict and argument.get("__name__", "").startswith(_OURS)
+
+
 def _create_later(create: Callable[..., _Function], name: str, *args: Any, **options: Any) -> _Function:
-    module = (options.get("globals") or {}).get("__name__", "")
-    if module.startswith(_OURS):
+    if _is_ours(options.get("globals")):
         return _Deferred(name, partial(create, name, *args, **options))
     return create(name, *args, **options)
+
+
+def _write_later(name: str, write: Callable[..., _Function], *args: Any) -> _Function:
+    """Also puts off writing the source, for the two methods whose source is long."""
+    return _Deferred(name, partial(write, *args)) if any(map(_is_ours, args)) else write(*args)
 
 
 def _process(process: Callable[..., type], cls: type, *args: Any, **options: Any) -> type:
@@ -68,10 +77,10 @@ def _process(process: Callable[..., type], cls: type, *args: Any, **options: Any
 
 def defer() -> None:
     """Takes effect for the classes that are defined afterwards."""
-    if sys.version_info < (
-        3,
-        13,
-    ):  # these releases get only security fixes, so their private functions stay
+    # These releases get only security fixes, so their private functions stay as they are.
+    if sys.version_info < (3, 13):
         names = vars(dataclasses)
         names["_create_fn"] = partial(_create_later, names["_create_fn"])
+        names["_init_fn"] = partial(_write_later, "__init__", names["_init_fn"])
+        names["_repr_fn"] = partial(_write_later, "__repr__", names["_repr_fn"])
         names["_process_class"] = partial(_process, names["_process_class"])
