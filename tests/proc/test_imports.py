@@ -21,7 +21,15 @@ FOR_LATER = (
     "nodes._runtime.simulated_program",
 )
 """These come with the first manifest, pod, condition or fault."""
-NAMES_OF_THE_MACHINE = ("layout", "log_levels", "machine_resolver", "platform", "remove_tree")
+NAMES_OF_THE_MACHINE = (
+    "layout",
+    "log_levels",
+    "machine_resolver",
+    "network",
+    "network.ports",
+    "platform",
+    "remove_tree",
+)
 """All that a simulated cluster loads of the world of processes. These modules import no other part of it."""
 
 

@@ -10,6 +10,7 @@ from cluster._base.config import ClusterSpec
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import workers
+from cluster._world.proc.network.ports import local_port
 
 if TYPE_CHECKING:
     from cluster._world.proc.network.blocked_ports import BlockedPort
@@ -34,8 +35,6 @@ class ExposedPort:
 
 def exposed_ports(spec: ClusterSpec, services: Iterable[Object]) -> list[ExposedPort]:
     """Returns the ways to each port, the load balancer first and the workers last. Simulated pods have none."""
-    from cluster._world.proc.network.ports import local_port
-
     if spec.runtime == "simulated":
         return []
     plan = spec.addresses
