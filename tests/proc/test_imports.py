@@ -21,7 +21,7 @@ FOR_LATER = (
     "nodes._runtime.simulated_program",
 )
 """These come with the first manifest, pod, condition or fault."""
-NAMES_OF_THE_MACHINE = (
+SMALL_PARTS = (
     "layout",
     "log_levels",
     "machine_resolver",
@@ -33,15 +33,13 @@ NAMES_OF_THE_MACHINE = (
 """All that a simulated cluster loads of the world of processes. These modules import no other part of it."""
 
 
+def output_of(program):
+    done = subprocess.run([sys.executable, "-c", program], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True)
+    return done.stdout
+
+
 def loaded_by(program):
-    done = subprocess.run(
-        [sys.executable, "-c", f"{program}\nimport sys\nprint(*sys.modules)"],
-        cwd=ROOT,
-        stdout=subprocess.PIPE,
-        text=True,
-        check=True,
-    )
-    return set(done.stdout.split())
+    return set(output_of(f"{program}\nimport sys\nprint(*sys.modules)").split())
 
 
 def test_a_simulated_cluster_starts_without_what_it_does_not_use():
@@ -49,7 +47,7 @@ def test_a_simulated_cluster_starts_without_what_it_does_not_use():
     assert "nodes._kubelet.component" in loaded
     assert loaded & {*FOR_PROCESSES, *FOR_LATER} == set()
     of_processes = {name for name in loaded if name.startswith("cluster._world.proc.")}
-    assert of_processes <= {f"cluster._world.proc.{name}" for name in NAMES_OF_THE_MACHINE}
+    assert of_processes <= {f"cluster._world.proc.{name}" for name in SMALL_PARTS}
 
 
 def test_a_simulated_run_does_without_the_world_of_processes():
@@ -71,3 +69,17 @@ def test_the_fork_server_has_what_components_import_late():
         "email.utils",
     }
     assert late - loaded == set()
+
+
+def test_a_seed_gives_the_same_journal_whatever_was_imported_before():
+    story = """
+import capstan
+with capstan.Cluster.simulated(seed=3) as cluster:
+    spec = {"containers": [{"name": "web", "image": "nginx"}]}
+    cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec})
+    cluster.isolate("leader:store")
+    cluster.sleep(2)
+    print(cluster._async._running.context.world.digest())
+"""
+    everything = f"for name in {(*FOR_PROCESSES, *FOR_LATER)}: __import__(name)"
+    assert output_of(story) == output_of(everything + story)
