@@ -21,9 +21,10 @@ says which part may import which.
 """
 
 from cluster._base import compiled
-from cluster._base.compiled import dataclass_methods
+from cluster._base.compiled import dataclass_methods, source_finder
 from cluster._legacy.finder import install
 
+source_finder.install()
 install(__name__)
 dataclass_methods.defer()
 compiled.select(compiled.PLAIN)

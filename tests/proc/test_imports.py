@@ -14,22 +14,16 @@ FOR_PROCESSES = (
 )
 FOR_LATER = (
     "yaml",
+    "click",
     "ctypes",
+    "cluster._experiments.history.run",
     *(f"cluster._experiments.{name}" for name in ("report", "why", "checkers.checker", "scenario.reader")),
     *(f"cluster._experiments.execution.{name}" for name in ("injector", "conditions", "nemesis.registry", "workloads")),
     "nodes._kubelet.podworker",
     "nodes._runtime.simulated_program",
 )
-"""These come with the first manifest, pod, condition or fault."""
-SMALL_PARTS = (
-    "layout",
-    "log_levels",
-    "machine_resolver",
-    "network",
-    "network.ports",
-    "platform",
-    "remove_tree",
-)
+"""These come with the first option, manifest, pod, condition or fault."""
+SMALL_PARTS = ("layout", "platform", "remove_tree")
 """All that a simulated cluster loads of the world of processes. These modules import no other part of it."""
 
 

@@ -13,9 +13,8 @@ from cluster._entrances.admin import waiting
 from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
 from cluster._entrances.admin.long_lived import long_lived
 from cluster._entrances.admin.loops import Caller, ThreadLoop, VirtualLoop
-from cluster._entrances.admin.notebook import clusters
-from cluster._entrances.admin.options import simulated_spec
 from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster
+from cluster._entrances.admin.simulated_spec import spec_for
 from cluster._experiments.execution.nemesis.action import ActionResult
 
 P = ParamSpec("P")
@@ -118,7 +117,7 @@ class Cluster:
         """Starts a cluster on virtual time, which passes only during calls. The same seed repeats the same events."""
 
         async def start() -> AsyncCluster:
-            return AsyncCluster(await RunningCluster.simulated(loop.world, simulated_spec(options)))
+            return AsyncCluster(await RunningCluster.simulated(loop.world, spec_for(options)))
 
         with long_lived():
             loop = VirtualLoop(seed)
@@ -156,6 +155,8 @@ class Cluster:
         self.close()
 
     def __repr__(self) -> str:
+        from cluster._entrances.admin.notebook import clusters
+
         if not hasattr(self, "_async"):  # the fixture's cluster starts when its block begins
             return "<Cluster: not started>"
         return clusters.line("Cluster", self._async._running)  # noqa: SLF001  (this is its blocking form)

@@ -10,7 +10,6 @@ from types import MappingProxyType
 
 from cluster._base.addresses import split_machine
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin.certificates import make_identities
 from cluster._entrances.admin.fault_list import beside_hosts
 from cluster._entrances.admin.session import Session, load_spec, save_spec, unique
 from cluster._experiments.execution.context import OBSERVER, RunContext, RunEnvironment
@@ -106,6 +105,8 @@ class LiveContext(StandingContext):
 
     def change(self, change: Callable[[ClusterSpec], ClusterSpec]) -> None:
         """Changes the cluster's file, which no other command writes meanwhile."""
+        from cluster._entrances.admin.certificates import make_identities
+
         where, before = self.session.folder, self._saved
         lock = os.open(where, os.O_RDONLY)
         try:

@@ -11,17 +11,14 @@ from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin import changes, faults, options, waiting
-from cluster._entrances.admin.certificates import KUBECONFIG
+from cluster._entrances.admin import changes, faults, waiting
 from cluster._entrances.admin.context import LiveContext
-from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports, reachable
 from cluster._entrances.admin.fault_list import current_status
-from cluster._entrances.admin.notebook import clusters
-from cluster._entrances.admin.notebook.glance import Glance, glance_at
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.results import FaultInForce, Result, Status
 from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster, place, plan_boot, warn_of
 from cluster._entrances.admin.session import Session
+from cluster._entrances.admin.simulated_spec import spec_for
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.named_faults import undo
@@ -35,6 +32,8 @@ from cluster._world.proc.layout import Layout
 if TYPE_CHECKING:
     from cluster._entrances.admin import boot
     from cluster._entrances.admin.doctor.finding import Finding
+    from cluster._entrances.admin.exposed_ports import ExposedPort
+    from cluster._entrances.admin.notebook.glance import Glance
     from cluster._entrances.admin.objects import access
     from cluster._entrances.admin.why import Answer
     from cluster._experiments.execution.injector import Entry
@@ -118,6 +117,8 @@ class AsyncCluster:
         """Starts a cluster of processes with the options of `capstan up`, and waits until its nodes are Ready.
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
+        from cluster._entrances.admin import options
+
         flags = options.from_keywords(given)
         return cls(await RunningCluster.start(*place(name, directory), lambda where: plan_boot(where, flags)))
 
@@ -147,7 +148,7 @@ class AsyncCluster:
         from cluster._entrances.admin import loops
 
         async def start(world: SimWorld) -> Self:
-            return cls(await RunningCluster.simulated(world, options.simulated_spec(given)))
+            return cls(await RunningCluster.simulated(world, spec_for(given)))
 
         return loops.simulate(seed, start, main)
 
@@ -169,12 +170,18 @@ class AsyncCluster:
     # ── what it is ───────────────────────────────────────────────────────────────────────────────────────────
 
     def __repr__(self) -> str:
+        from cluster._entrances.admin.notebook import clusters
+
         return clusters.line("AsyncCluster", self._running)
 
     def _repr_html_(self) -> str:
+        from cluster._entrances.admin.notebook import clusters
+
         return clusters.html(self._running, self._glance())
 
     def _glance(self) -> Glance:
+        from cluster._entrances.admin.notebook.glance import glance_at
+
         return glance_at(self._running)
 
     @property
@@ -193,6 +200,8 @@ class AsyncCluster:
 
     @property
     def kubeconfig(self) -> str:
+        from cluster._entrances.admin.certificates import KUBECONFIG
+
         return str(self.folder / KUBECONFIG)
 
     async def status(self) -> Status:
@@ -210,6 +219,7 @@ class AsyncCluster:
 
     async def exposed_ports(self, service: str = "", namespace: str = "default") -> Sequence[ExposedPort]:
         """Returns where this machine reaches a Service, or without a name the Services of a namespace ("" for all)."""
+        from cluster._entrances.admin.exposed_ports import exposed_ports, reachable
         from cluster._world.proc.network.blocked_ports import blocked_ports
 
         client = await self._running.live.client()

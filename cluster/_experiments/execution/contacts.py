@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import HUB, in_world
-from cluster._experiments.history.run import Contact, ObjectEvent
 from cluster._kubernetes.api import meta, views
 from cluster._world.faults import OUTSIDE
 
 if TYPE_CHECKING:
+    from cluster._experiments.history.run import Contact, ObjectEvent
     from cluster._experiments.scenario.model import Workload
     from cluster._kubernetes.topology import ClusterPaths
 
@@ -40,6 +40,8 @@ class ContactRecorder:
 
     def runs_in(self, workload: Workload, pod: str, now: float) -> None:
         """Notes that a client runs in a pod. Its connections are then those of that pod."""
+        from cluster._experiments.history.run import Contact
+
         label, pod = workload.name or workload.type, in_world(workload.cluster or HUB, pod)
         known = self._in_pods.get((label, pod)) or Contact("", label, "", pod, "", now, now)
         self._in_pods[label, pod] = replace(known, until=now)
@@ -80,6 +82,8 @@ def _why_incomplete(book: Book) -> str:
 
 def contacts_in(book: Book, dialled: Iterable[tuple[str, str, str]], now: float) -> Iterator[Contact]:
     """Yields the ways of pods and of the run's clients. Those of kubelets and of the user's shell are left out."""
+    from cluster._experiments.history.run import Contact
+
     workloads: dict[tuple[str, str], dict[str, None]] = {}
     for workload, machine, address in (*dialled, *book["clients"]):
         workloads.setdefault((machine, address), {})[workload] = None

@@ -5,20 +5,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Any, Protocol
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Protocol
 
 from cluster._base.spool import Spool
 from cluster._experiments.execution.contacts import ContactRecorder
-from cluster._experiments.history.intervals import RequestInterval
 from cluster._experiments.history.record import Recorder
-from cluster._experiments.history.run import (
-    EVENT_SPOOLING,
-    Gap,
-    InjectedFault,
-    ObjectEvent,
-    StoreWatchEvent,
-    TimelineEvent,
-)
+
+if TYPE_CHECKING:
+    from cluster._experiments.history.intervals import RequestInterval
+    from cluster._experiments.history.run import Gap, InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent
 
 ProgressCallback = Callable[[float, str], None]
 """Called with the time and a line of text for each event of the run."""
@@ -49,7 +45,6 @@ class RunLog:
         self.computed: ComputedRequests | None = None
         self.faults: list[InjectedFault] = []
         self.timeline_events: list[TimelineEvent] = []
-        self.events = Spool(EVENT_SPOOLING)
         self.gaps: list[Gap] = []
         self.watches: list[StoreWatchEvent] = []
         self.phases: dict[str, tuple[float, float]] = {}
@@ -75,6 +70,13 @@ class RunLog:
         """Called when an operation ends."""
         self._on_progress = on_progress
         self._phase = ""
+
+    @cached_property
+    def events(self) -> Spool[ObjectEvent]:
+        """It is made at its first use, because a cluster without an observer needs no class of the history."""
+        from cluster._experiments.history.run import EVENT_SPOOLING
+
+        return Spool(EVENT_SPOOLING)
 
     def report_progress(self, line: str) -> None:
         self._on_progress(self.now(), line)
@@ -110,6 +112,8 @@ class RunLog:
     def add_timeline_event(
         self, text: str, place: str = "", outcome: str = "", revision: int = 0, about: str = "", in_vain: float = 0.0
     ) -> None:
+        from cluster._experiments.history.run import TimelineEvent
+
         self.timeline_events.append(TimelineEvent(self.now(), text, place, outcome, revision, about, in_vain))
         seen = f" at revision {revision}" if revision else ""
         self.report_progress(f"{text}{f': {outcome}' if outcome else ''}{seen}")
@@ -153,6 +157,8 @@ class RunLog:
     # ── observers ────────────────────────────────────────────────────────────────────────────────────────────
 
     def add_object_event(self, kind: str, type: str, obj: Mapping[str, Any], observer: str = "observer") -> None:
+        from cluster._experiments.history.run import ObjectEvent
+
         self.events.append(ObjectEvent(self.now(), kind, type, obj, observer))
 
     def add_watch_event(self, event: StoreWatchEvent) -> None:
@@ -167,7 +173,7 @@ class MemberLog(RunLog):
 
     def __init__(self, whole: RunLog) -> None:
         self._whole = whole
-        self.events, self.gaps, self.watches, self.finals = Spool(EVENT_SPOOLING), [], [], {}
+        self.gaps, self.watches, self.finals = [], [], {}
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._whole, name)
