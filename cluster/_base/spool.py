@@ -14,6 +14,7 @@ import weakref
 import zlib
 from array import array
 from bisect import bisect_right
+from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, islice
@@ -45,13 +46,15 @@ class Spooling(Generic[T]):
 
     def derive(self, source: Sequence[T], items: Iterable[T]) -> Sequence[T]:
         """Returns items that are made from `source`. They are spooled only if that is."""
-        return self.collect(items) if isinstance(source, Spool) else tuple(items)
+        return self.collect(items) if isinstance(source, Spool) else IndexedTuple(items)
 
     def select(self, items: Sequence[T], keys: Container[str]) -> Sequence[T]:
         """Returns the items that have one of these keys, in their order."""
         if isinstance(items, Spool):
             return items.with_keys(keys)
         key = self.key
+        if isinstance(items, IndexedTuple):
+            return tuple(map(items.__getitem__, items.indexes(key, keys)))
         return tuple([item for item in items if key(item) in keys])
 
     def numbered(self, items: Iterable[T], keys: Container[str]) -> Iterator[tuple[int, T]]:
@@ -59,7 +62,27 @@ class Spooling(Generic[T]):
         if isinstance(items, Spool):
             return zip(items.indexes(keys), items.with_keys(keys), strict=True)
         key = self.key
+        if isinstance(items, IndexedTuple):
+            return ((index, items[index]) for index in items.indexes(key, keys))
         return ((index, item) for index, item in enumerate(items) if key(item) in keys)
+
+
+class IndexedTuple(tuple[T, ...]):
+    """Items in memory. The first selection sorts their indexes by key, since dozens of checks select a few each."""
+
+    _by_key: dict[str, list[int]] | None = None
+
+    def indexes(self, key: Callable[[T], str], keys: Container[str]) -> list[int]:
+        """Returns the index of each item that has one of these keys. `key` is the same in every call."""
+        if self._by_key is None:
+            by_key: defaultdict[str, list[int]] = defaultdict(list)
+            for index, each in enumerate(map(key, self)):
+                by_key[each].append(index)
+            self._by_key = by_key
+        return sorted(chain.from_iterable([found for each, found in self._by_key.items() if each in keys]))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return tuple, (list(self),)
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,7 +196,7 @@ class Spool(Sequence[T]):
     def snapshot(self) -> Sequence[T]:
         """Returns the items so far, as a tuple if there is no file. Items that are appended later are not in it."""
         if not self._blocks:
-            return tuple(self.recent)
+            return IndexedTuple(self.recent)
         return self._sharing(self._blocks, self._spilled, self.recent)
 
     def with_keys(self, keys: Container[str]) -> Sequence[T]:

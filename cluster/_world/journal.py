@@ -18,7 +18,7 @@ from operator import itemgetter
 from typing import Any
 
 from cluster._base.framing import FrameBuffer, encode_frame
-from cluster._base.spool import AllBut, Spool, Spooling
+from cluster._base.spool import AllBut, IndexedTuple, Spool, Spooling
 from cluster._world.wire import WireError, pack, unpack
 
 Record = tuple[Any, ...]
@@ -33,9 +33,8 @@ JOURNAL_SPOOLING: Spooling[Record] = Spooling(itemgetter(4), in_memory=131_072, 
 
 def notes(records: Sequence[Record]) -> Sequence[Record]:
     """Returns the records that are not about messages."""
-    if isinstance(records, Spool):
-        return records.with_keys(AllBut((SEND, DELIVER, DROP, RAFT)))
-    return tuple([record for record in records if len(record) == 6 and record[4] != RAFT])
+    found = JOURNAL_SPOOLING.select(records, AllBut((SEND, DELIVER, DROP, RAFT)))
+    return found if isinstance(found, Spool) else IndexedTuple(found)
 
 
 class Digest:

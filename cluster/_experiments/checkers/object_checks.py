@@ -9,10 +9,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._base.spool import Spool
 from cluster._experiments.checkers.checker import Finding, nothing_to_check
 from cluster._experiments.history.run import EVENT_SPOOLING, ObjectEvent, Run
 from cluster._kubernetes.api import meta
+from cluster._world.journal import JOURNAL_SPOOLING
 
 Object = Mapping[str, Any]
 RawWatchEvent = Mapping[str, Any]
@@ -94,6 +94,6 @@ def observer_events(run: Run, *kinds: str) -> Iterator[ObjectEvent]:
 
 def journal_events(run: Run, *events: str) -> Iterator[tuple[float, str, Mapping[str, Any], str]]:
     """(time, host, data, event) of the journal's events with these names."""
-    for record in run.records.with_keys(events) if isinstance(run.records, Spool) else run.records:
-        if len(record) == 6 and record[4] in events:
+    for record in JOURNAL_SPOOLING.select(run.records, events):
+        if len(record) == 6:
             yield float(record[0]), str(record[2]), record[5], str(record[4])

@@ -15,7 +15,7 @@ from typing import Any
 
 from cluster._base.config import labs_in
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.spool import Spool
+from cluster._base.spool import IndexedTuple, Spool
 from cluster._experiments.execution import cluster_hosts, cluster_setup, container_logs, final_state, known_secrets
 from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.disabling import disable_mechanisms
@@ -292,7 +292,7 @@ class Runner:
         if began:
             records = JOURNAL_SPOOLING.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
         else:
-            records = journal.snapshot() if isinstance(journal, Spool) else tuple(journal)
+            records = journal.snapshot() if isinstance(journal, Spool) else IndexedTuple(journal)
         ends = JOURNAL_SPOOLING.select(records, ("exit", "exited", "standstill"))
         log = self.log
         faults = confirm_faults(log.faults, self._timeline.results, evidence, records)

@@ -44,7 +44,7 @@ def test_a_spool_and_its_selections_read_like_tuples(keys, wanted, start, stop, 
 
 
 def test_few_items_need_no_file_and_a_file_goes_with_its_last_reader(folder):
-    assert type(SMALL.collect(ITEMS[:5])) is tuple
+    assert isinstance(SMALL.collect(ITEMS[:5]), tuple)
     assert not files_in(folder)
     spool = SMALL.collect(ITEMS)
     assert len(spool.recent) == 2
