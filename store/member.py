@@ -33,6 +33,7 @@ from store.raft.node import Node, NotLeaderError, Ready, Role, RoleChange, Store
 from store.raft.state import LEADER
 from store.server.admin_service import AdminService
 from store.server.fatal_errors import halt_on_disk_error, report_refusal
+from store.server.gathering import are_renewals, gathering_ends
 from store.server.kv_service import KVService
 from store.server.maintenance import Maintenance
 from store.server.pending import Operation, PendingRead, PendingRequests, Proposal
@@ -121,6 +122,8 @@ class Member:
             machine.load(storage.snapshots.parts(meta))
         self.applied = meta.index
         self._applied_bytes = 0
+        self._maintained_to = -1
+        """The applied index at the last turn. Until it grows, a follower has no upkeep to do."""
         stored = Stored(recovered.hard, meta, recovered.entries, recovered.partial)
         self.node = Node(self._raft_config(), stored, host.rng, self._now())
         self._duties = Duties(recovered.hard, meta, recovered.entries, self._on_broken_duty)
@@ -136,6 +139,8 @@ class Member:
         self._peers: dict[str, bool] = {}
         self._messages: list[Message] = []
         self._proposals: list[Proposal] = []
+        self._gathered_at = inf
+        """The time at which the renewals that wait for others are appended."""
         self._reads: list[PendingRead] = []
         self._waiting = PendingRequests(host.name)
         self._context = 0
@@ -175,7 +180,8 @@ class Member:
             raise StatusError("TooManyRequests", f"{self._waiting.pending} proposals are under way")
         self._waiting.pending += count
         self._proposals.append(proposal)
-        self.schedule_turn()
+        if self._gathered_at == inf or not are_renewals((proposal,)):
+            self.schedule_turn()
 
     def read(self, read: PendingRead) -> None:
         """See `RaftMember`."""
@@ -216,11 +222,15 @@ class Member:
         if self._is_blocked() or self._over.done():
             return
         try:
-            for operation in self._maintenance.run(self.applied, self.node.role is LEADER):
-                self._propose_own(operation)
+            is_further = self.applied != self._maintained_to
+            if is_further or self._leads:
+                self._maintained_to = self.applied
+                for operation in self._maintenance.run(self.applied, self.node.role is LEADER):
+                    self._propose_own(operation)
             if (saving := self._snapshotter.task) is not None and saving.done():
                 self._duties.saved(saving.result())
-            self._snapshotter.run(self.applied, self._applied_bytes)
+            if is_further or saving is not None:
+                self._snapshotter.run(self.applied, self._applied_bytes)
             self._step_node()
             while not self._is_blocked():
                 while self.node.decisions:  # before the messages that carry them out
@@ -245,9 +255,11 @@ class Member:
         """For the next deadline. A later deadline does not move the timer, which then fires early once: every heartbeat
         moves the deadline, and setting the timer each time would cost more."""
         deadline = self.node.deadline()
-        other = self._maintenance.deadline()
+        other = self._maintenance.deadline() if self._leads else inf
         if other < deadline:
             deadline = other
+        if self._gathered_at < deadline:
+            deadline = self._gathered_at
         if self._timer is None or deadline < self._timer_at:
             if self._timer is not None:
                 self._timer.cancel()
@@ -275,11 +287,20 @@ class Member:
                     self.host.mark("leader-stalled")
                 node.tick(now, was_stalled=was_stalled)
         if self._proposals:
-            proposals, self._proposals = self._proposals, []
-            self._append_to_log(proposals, now)
+            self._gather_or_append(now)
         if self._reads:
             reads, self._reads = self._reads, []
             self._start_read_round([read for read in reads if not 0 < read.deadline <= now], now)
+
+    def _gather_or_append(self, now: float) -> None:
+        period = self.config.gather_period
+        if period and are_renewals(self._proposals):
+            self._gathered_at = min(self._gathered_at, gathering_ends(now, period, self.config.heartbeat))
+            if now < self._gathered_at:
+                return
+        self._gathered_at = inf
+        proposals, self._proposals = self._proposals, []
+        self._append_to_log(proposals, now)
 
     def _propose_own(self, operation: Operation) -> None:
         """The member's own proposals are not limited: an overloaded leader must go on to end leases and to compact."""

@@ -94,7 +94,7 @@ GROUND = (
     "cluster._world.unwritten_disk",
     "cluster._world.interface",
 )
-BUS = ("cluster._world.rpc", "cluster._world.rpc_batching", "cluster._world.stream")
+BUS = ("cluster._world.rpc", "cluster._world.rpc_batching", "cluster._world.signs_of_life", "cluster._world.stream")
 APART = (*BUS, "nodes._network.datapath")
 """These lie in the folder of a lower layer, so a row has to name them to allow them."""
 TALK = (*BUS, "cluster._world", *GROUND)
@@ -192,9 +192,10 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._world": GROUND,
     "cluster._world.sim": GROUND,
     "cluster._world.proc": ("cluster._base.compiled", "cluster._base.durable", "cluster._world.member_world", *GROUND),
-    "cluster._world.rpc": ("cluster._world.rpc_batching", "cluster._world.stream", *GROUND),
+    "cluster._world.rpc": (*BUS, *GROUND),
     "cluster._world.rpc_batching": GROUND,
-    "cluster._world.stream": GROUND,
+    "cluster._world.signs_of_life": GROUND,
+    "cluster._world.stream": ("cluster._world.signs_of_life", *GROUND),
     "cluster._kubernetes.preloading": ("cluster._kubernetes.topology", *API, *GROUND),
     "cluster._kubernetes.topology": (
         "cluster._base.added_hosts",

@@ -223,8 +223,8 @@ class Timing:
         values: dict[str, Any] = {name: max(getattr(self, name) / factor, floor.get(name, 0.0)) for name in intervals}
         return dataclasses.replace(self, **values)
 
-    def for_processes(self, workers: int) -> Timing:
-        """Returns a timing that reacts to faults as soon, and costs a real machine less while nothing happens.
+    def for_workers(self, workers: int) -> Timing:
+        """Returns the timing for a cluster of this size, which reacts to faults as soon and sends less when idle.
         Kubernetes' own intervals cost little, and stay as they are. So do those of a large cluster."""
         if self.is_lease_set or self.leader_lease >= Timing().leader_lease or workers > _SMALL_CLUSTER:
             return self

@@ -347,9 +347,10 @@ def timing_for(profile: str, timers: Timers) -> Timing:
     return applied(PROFILES[profile], timers)
 
 
-def for_processes(timing: Timing, timers: Timers, workers: int) -> Timing:
-    """Returns the timing of a cluster of `up`, without its savings if they would replace a timer that is set."""
-    return timing if "bookmark-period" in timers else timing.for_processes(workers)
+def of_cluster(profile: Timing, timers: Timers, workers: int) -> Timing:
+    """Returns the timing of a cluster in either world. It saves no idle work if that would replace a set timer."""
+    timing = applied(profile, timers)
+    return timing if "bookmark-period" in timers else timing.for_workers(workers)
 
 
 def excess(profile: str, timers: Timers, delay: Delay) -> float:

@@ -471,12 +471,15 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
     whole = {name: int(value) for name, value in spec.store_options.items() if type(value) is float and value % 1 == 0}
     options = {**spec.store_options, **whole}
     large = _LARGE_STORE if spec.engine == "raft" and default_pack(spec.workers) else {}
-    if spec.timing.store_retransmit and spec.engine == "raft" and not _has_replaced_store(spec):
+    is_our_raft = spec.engine == "raft" and not _has_replaced_store(spec)
+    if spec.timing.store_retransmit and is_our_raft:
         options.setdefault("retransmit", spec.timing.store_retransmit)
         if not spec.pack:  # etcd's election timeout never grows, but packed workers can keep the computer very busy
             options.setdefault("patience", 1)
-    if ELECTION in spec.timers and spec.engine == "raft" and not _has_replaced_store(spec):
+    if ELECTION in spec.timers and is_our_raft:
         options.setdefault("patience", 1)  # a timeout that the user has set does not grow
+    if spec.timing.is_aligned and is_our_raft and spec.masters > 1:
+        options.setdefault("gather_period", spec.timing.leader_renew)
     return {**ENGINES[spec.engine].config(founders, spec.timing), **large, **options}
 
 

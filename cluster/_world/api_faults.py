@@ -42,7 +42,7 @@ class ApiFaultInjector:
     def request(self, user: str, verb: str, kind: str) -> ApiFaultEffect:
         """The effect on one request, which counts as evidence. `user`: a host on the bus or a user of the HTTPS API;
         `verb`: as the apiserver names it ("update-status"); `kind`: of the object."""
-        if not self.rules.rules:
+        if not self.rules.rules or not self.rules.has_selective():
             return NO_API_FAULT
         seconds, code, lie = 0.0, 0, False
         for rule in self._rules("slow", "overloaded", "error", "refuse", "lie"):
@@ -56,7 +56,7 @@ class ApiFaultInjector:
         return ApiFaultEffect(seconds, code, code in (500, 504) and self.rng.random() < 0.5, lie)
 
     def is_cache_frozen(self) -> bool:
-        return bool(self.rules.rules) and bool(self._rules("stale"))
+        return bool(self.rules.rules) and self.rules.has_selective() and bool(self._rules("stale"))
 
     def record_stale_read(self, user: str, verb: str, kind: str, behind: bool) -> None:
         """Evidence: a frozen cache was read. `behind`: the store has something newer."""
@@ -67,7 +67,7 @@ class ApiFaultInjector:
 
     def drops_event(self, user: str, kind: str) -> bool:
         """Whether this event is left out of this watch."""
-        if not self.rules.rules:
+        if not self.rules.rules or not self.rules.has_selective():
             return False
         hits = [self._draw(r, user, "watch") for r in self._rules("missed") if matches(r, user, "watch", kind)]
         return any(hits)

@@ -80,6 +80,11 @@ class Rule:
     def matches_kind(self, kind: str) -> bool:
         return not self.kinds or any(fnmatchcase(kind, pattern) for pattern in self.kinds)
 
+    @property
+    def is_selective(self) -> bool:
+        """Whether it tells one message of a link from another, and so could miss one that is saved or bundled."""
+        return bool(self.kinds) or isinstance(self, DropNth | KillAfter | ApiFault)
+
     def apply(self, deliveries: Deliveries, size: int, state: LinkState, now: float, rng: Random) -> Deliveries:
         raise NotImplementedError
 

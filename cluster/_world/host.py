@@ -259,8 +259,7 @@ class Host:
     runs, so it has to ask at each use."""
     routine: Routine = ALL_ROUTINE
     has_faults: Callable[[], bool] = bool
-    """Returns whether any rule of a fault is in force among real processes. A component may ask only in order to stop
-    saving messages, so that the fault meets the same ones as in the simulator."""
+    """Returns whether any rule of a fault is in force. A component may ask only in order to stop saving work."""
     cpu: object = None
     """The CPU that the containers of a simulated machine share. It lies in a higher layer, so ask `cpu_of`."""
     is_starved: Callable[[], bool] = bool
@@ -269,6 +268,11 @@ class Host:
     names: Callable[[], Collection[Address]] = tuple
     """Returns the names of the hosts that the world has so far, running or not. Only a user's own host may ask, to find
     its peers on workers that have joined."""
+    has_selective_faults: Callable[[], bool] = bool
+    """Returns whether a rule is in force that picks messages by their kind or number. A component may ask only in order
+    to stop saving or bundling messages, so that the fault meets those that it is aimed at."""
+    unpack_shared: Callable[[bytes], Any] | None = None
+    """In the simulator, this decodes the same bytes only once for all hosts. So its result must never be changed."""
 
 
 Component = Callable[[Host], Awaitable[None]]

@@ -21,7 +21,8 @@ ServiceUnavailable, which is definite, a call in flight with Timeout, and a stre
 Streams: every item has a sequence number. A gap that is not filled within a quarter of a keep-alive, or silence for
 three keep-alives, breaks the stream (StatusError StreamBroken), and the reader opens a new one from its last revision.
 The reader pings; a server without a ping for three keep-alives closes its side, and answers a ping for a stream that it
-does not know with an end, so that a reader notices a server's restart within one ping.
+does not know with an end, so that a reader notices a server's restart within one ping. Answers to requests can take the
+place of both (signs_of_life.py).
 
 Wire kinds: a request has its own kind, several in one message have kind + ".many"; the answer is kind + ".reply";
 items of a stream are kind + ".item", one item for several streams of a host kind + ".items"; a reader sends
@@ -34,6 +35,8 @@ import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
+from functools import partial
+from math import inf
 from typing import Any, NamedTuple
 
 from cluster._base.errors import StatusError
@@ -47,6 +50,7 @@ from cluster._world.rpc_batching import (
     complete,
     fail_if_refused,
 )
+from cluster._world.signs_of_life import ALIVE, SignsOfLife
 from cluster._world.stream import (
     CLOSE,
     ITEM,
@@ -76,6 +80,8 @@ class Request(NamedTuple):
     """Its index in a batch."""
 
 
+StreamKey = tuple[int, int]
+"""The reader's boot, and the id of the request that has opened the stream."""
 Handler = Callable[[Request], Awaitable[Any]]
 FastHandler = Callable[[Request, "Responder"], None]
 """Called directly by the bus, without a task: it calls `answer.ok(body)` or `answer.error(e)`, now or later."""
@@ -116,23 +122,28 @@ class BatchedResponder(Responder):
 
 class Rpc:
     def __init__(self, host: Host, *, keepalive: float = 2.0, is_aligned: bool = False) -> None:
-        """`is_aligned`: its pings come at the ticks of cluster/_base/ticks.py."""
+        """With `is_aligned`, it pings at the ticks of cluster/_base/ticks.py, and its answers are signs of life."""
         self.host = host
         self.keepalive = keepalive
+        self._loop = asyncio.get_running_loop()  # before Python 3.12, each such call is a system call
         self._pending: dict[int, tuple[asyncio.Future[Any], Address]] = {}
         self._fast: dict[str, FastHandler] = {}
         self._cast_receivers: dict[str, Receiver] = {}
         self._batches: dict[str, BatchHandler] = {}
         self._batching = BatchingClient(host)
         self._patterns: list[tuple[str, FastHandler]] = []
-        self._openers: dict[tuple[Address, int, int], Sender] = {}
+        self._senders: dict[Address, dict[StreamKey, Sender]] = {}
+        """The streams that are served, by their reader. Each reader has one timer for its keep-alives."""
         self._streams = StreamMultiplexer(host, keepalive, is_aligned=is_aligned)
+        self._signs = SignsOfLife(host, self._loop.time, (MAX_MISSED_KEEPALIVES + 2) * keepalive)
+        if is_aligned:
+            self._signs.enable()
         self._tasks: set[asyncio.Task[Any]] = set()
         self._serial = host.boot << 32
         self._servings = 0
         host.ports.on_refusal(self._refused)
         # After this turn: messages that came early must find the handlers that are about to be registered.
-        asyncio.get_running_loop().call_soon(host.bus.listen, self._receive)
+        self._loop.call_soon(host.bus.listen, self._receive)
 
     def next_operation_id(self) -> int:
         """A number that is unique on this host, over all boots: it identifies an operation over all its attempts."""
@@ -169,28 +180,32 @@ class Rpc:
         has left. A StatusError ends the stream with that error."""
 
         def start(request: Request, answer: Responder) -> None:
-            key = (request.src, request.boot, request.id)
+            key = (request.boot, request.id)
             if isinstance(answer, BatchedResponder):
                 raise StatusError("BadRequest", f"{request.kind} is a stream, and cannot be part of a batch")
-            if key in self._openers:  # the bus repeated the request
+            if request.src not in self._senders:
+                self._senders[request.src] = {}
+                self._check_later(request.src, self.keepalive)
+            senders = self._senders[request.src]
+            if key in senders:  # the bus repeated the request
                 return
-            sender = self._openers[key] = self._new_sender(request.src, request.kind, request.id)
-            task = self._spawn(self._push(opener, request, sender))
-            sender.on_close = task.cancel
-            self._spawn(self._keep_alive(key, sender, task))
+            sender = senders[key] = self._new_sender(request.src, request.kind, request.id)
+            sender.last_ping = self._loop.time()
+            sender.on_close = self._spawn(self._push(opener, request, sender)).cancel
 
         self.serve_fast(pattern, start)
 
     def send_keepalives(self, kind: str, is_for: Callable[[Address], bool]) -> None:
-        """Sends each of these hosts one message of `kind` that keeps all its streams alive."""
-        now = asyncio.get_running_loop().time()
-        places: dict[Address, list[tuple[int, int]]] = {}
-        for sender in self._openers.values():
-            if is_for(sender.to):
-                sender.last_sent = now
-                places.setdefault(sender.to, []).append((sender.id, sender.seq))
-        for to, own in places.items():
-            self.host.bus.send(to, kind + ITEMS, (own,), corr=own[0][0])
+        """Sends each of these hosts one message of `kind` that keeps all its streams alive, unless an answer has."""
+        now = self._loop.time()
+        for reader, senders in self._senders.items():
+            is_due = now - self._signs.latest(reader)[1] >= self.keepalive
+            if senders and is_due and is_for(reader):
+                places = []
+                for sender in senders.values():
+                    sender.last_sent = now
+                    places.append((sender.id, sender.seq))
+                self.host.bus.send(reader, kind + ITEMS, (places,), corr=places[0][0])
 
     def _new_sender(self, to: Address, kind: str, stream_id: int) -> Sender:
         self._servings += 1
@@ -205,7 +220,13 @@ class Rpc:
             self.host.note("handler-failed", {"kind": request.kind, "error": repr(bug)})
             answer.error(StatusError("InternalError", f"{type(bug).__name__}: {bug}"))
         else:
-            answer.ok(body)
+            if type(answer) is Responder and self._is_sign_of_life(request):
+                self.host.bus.send(answer.to, answer.kind + REPLY_SUFFIX, {"ok": body, ALIVE: True}, corr=answer.corr)
+            else:
+                answer.ok(body)
+
+    def _is_sign_of_life(self, request: Request) -> bool:
+        return bool(self._senders.get(request.src)) and self._signs.count_answer(request.src, request.boot)
 
     async def _push(
         self, opener: Callable[[Request, Sender], Awaitable[None]], request: Request, sender: Sender
@@ -219,37 +240,55 @@ class Rpc:
             self.host.note("handler-failed", {"kind": request.kind, "error": repr(bug)})
             error = StatusError("InternalError", f"{type(bug).__name__}: {bug}")
         finally:
-            self._openers.pop((request.src, request.boot, request.id), None)
+            senders, key = self._senders.get(request.src, {}), (request.boot, request.id)
+            if senders.get(key) is sender:  # or else a late copy of the request is served already
+                del senders[key]
         sender.end(error)
 
-    async def _keep_alive(self, key: tuple[Address, int, int], sender: Sender, task: asyncio.Task[Any]) -> None:
-        loop = asyncio.get_running_loop()
-        sender.last_ping = loop.time()
-        wait = self.keepalive
-        timer = self.host.routine.with_peer(sender.to)
-        while not task.done():
-            await timer.sleep(wait)
-            if task.done():
-                return
-            now = loop.time()
-            if now - max(sender.last_ping, timer.skipped_until()) > MAX_MISSED_KEEPALIVES * self.keepalive:
-                self._openers.pop(key, None)
-                task.cancel()
-                return
-            wait = sender.last_sent + KEEPALIVE_SLACK * self.keepalive - now
-            if wait <= 0:
+    def _check_later(self, reader: Address, pause: float) -> None:
+        self.host.routine.with_peer(reader).call_later(pause, partial(self._check_streams, reader))
+
+    def _check_streams(self, reader: Address) -> None:
+        senders = self._senders[reader]
+        if not senders:
+            del self._senders[reader]
+            self._signs.forget(reader)
+            return
+        now = self._loop.time()
+        boot, last_sent = self._signs.latest(reader)
+        oldest_boot, _ = next(iter(senders))
+        if boot != oldest_boot or now - last_sent >= self.keepalive:
+            last_sent = self._keep_alive(reader, now)
+        pause = self.keepalive if last_sent == inf else last_sent + KEEPALIVE_SLACK * self.keepalive - now
+        self._check_later(reader, pause)
+
+    def _keep_alive(self, reader: Address, now: float) -> float:
+        """Ends the streams for which this host has not pinged, and sends a keep-alive on those that are silent.
+
+        Returns the earliest time at which one of the others has last sent something."""
+        pinged_after = now - MAX_MISSED_KEEPALIVES * self.keepalive
+        skipped_until = self.host.routine.with_peer(reader).skipped_until()
+        boot, answered_at = self._signs.latest(reader)
+        earliest = inf
+        for key, sender in list(self._senders[reader].items()):
+            alive_at = max(skipped_until, answered_at) if key[0] == boot else skipped_until
+            if sender.last_ping < pinged_after and alive_at < pinged_after:
+                self._close(reader, key)
+            elif now - sender.last_sent >= self.keepalive:
                 sender.send_keepalive()
-                wait = self.keepalive
+            elif sender.last_sent < earliest:
+                earliest = sender.last_sent
+        return earliest
 
     # ── calling ───────────────────────────────────────────────────────────────────────────────────────────────
 
     async def call(self, dst: Address, kind: str, body: Any, *, timeout: float) -> Any:
         """The answer's body. Raises the server's StatusError, ServiceUnavailable if its port is closed, or Timeout
         (indefinite) after `timeout` seconds or when its process ends."""
-        future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+        future: asyncio.Future[Any] = self._loop.create_future()
         id = self.host.ports.refuse(dst, kind) or self.host.bus.send(dst, kind, body, timeout=timeout)
         self._pending[id] = (future, dst)
-        handle = asyncio.get_running_loop().call_later(timeout, _time_out, future, dst, kind, timeout)
+        handle = self._loop.call_later(timeout, _time_out, future, dst, kind, timeout)
         try:
             return await future
         finally:
@@ -286,6 +325,8 @@ class Rpc:
             if kind.endswith(ITEMS):
                 self._streams.deliver_shared(envelope.body, envelope.boot)
                 return
+            if type(envelope.body) is dict and ALIVE in envelope.body:
+                self._streams.take_sign_of_life(envelope.src, envelope.boot)
             pending = self._pending.get(corr)
             if pending is not None:
                 complete(pending[0], envelope.body)
@@ -307,7 +348,7 @@ class Rpc:
 
     def _dispatch(self, envelope: Envelope) -> None:
         kind = envelope.kind
-        deadline = asyncio.get_running_loop().time() + envelope.timeout if envelope.timeout else 0.0
+        deadline = self._loop.time() + envelope.timeout if envelope.timeout else 0.0
         batched = self._batches.get(kind)
         if batched is not None or kind.endswith(BATCH_SUFFIX):
             self._dispatch_batch(envelope, batched, deadline)
@@ -353,11 +394,12 @@ class Rpc:
     def _pinged(self, envelope: Envelope) -> None:
         if type(envelope.body) is not list:
             return
-        now = asyncio.get_running_loop().time()
+        now, boot = self._loop.time(), envelope.boot
+        senders = self._senders.get(envelope.src, {})
         for stream_id in envelope.body:
             if type(stream_id) is not int:
                 return
-            sender = self._openers.get((envelope.src, envelope.boot, stream_id))
+            sender = senders.get((boot, stream_id))
             if sender is None:
                 error = StatusError("StreamBroken", f"{self.host.name} does not know this stream (any more)")
                 self._new_sender(envelope.src, "stream", stream_id).end(error)
@@ -365,14 +407,16 @@ class Rpc:
                 sender.last_ping = now
 
     def _closed(self, envelope: Envelope) -> None:
-        if type(envelope.body) is not int:
-            return
-        sender = self._openers.pop((envelope.src, envelope.boot, envelope.body), None)
+        if type(envelope.body) is int:
+            self._close(envelope.src, (envelope.boot, envelope.body))
+
+    def _close(self, reader: Address, key: StreamKey) -> None:
+        sender = self._senders.get(reader, {}).pop(key, None)
         if sender is not None and sender.on_close is not None:
             sender.on_close()
 
     def _spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
-        task = asyncio.get_running_loop().create_task(work)
+        task = self._loop.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task

@@ -74,6 +74,12 @@ class RuleSet:
             self._links.clear()
         return gone
 
+    def has_selective(self) -> bool:
+        for rule in self.rules:
+            if rule.is_selective:
+                return True
+        return False
+
     # ── evidence ─────────────────────────────────────────────────────────────────────────────────────────────
 
     @property

@@ -19,6 +19,7 @@ from typing import Any
 from cluster._base.errors import StatusError
 from cluster._base.ticks import until_tick
 from cluster._world.host import Address, Host, Refusal
+from cluster._world.signs_of_life import NO_SIGN
 
 ITEM, PING, CLOSE = ".item", "stream.ping", "stream.close"
 ITEMS = ".items"
@@ -29,6 +30,8 @@ REORDER_FRACTION = 4
 """A missing item may arrive for a keep-alive divided by this: later ones may have overtaken it."""
 KEEPALIVE_SLACK = 1.1
 """A keep-alive is sent so many keep-alives after the last item: a bookmark of the same period makes it unnecessary."""
+MAX_SAVED_PINGS = 9
+"""After so many a ping is sent all the same, since only that shows a stream which its server has forgotten."""
 MAX_EARLY_ITEMS = 4096
 """Items that may wait until the one before them arrives."""
 SERVING_SPAN = 1 << 32
@@ -114,28 +117,42 @@ class StreamMultiplexer:
     pinged: set[Address] = field(default_factory=set)
     """Servers that get one message each keep-alive, with the ids of their streams that are still read."""
     is_aligned: bool = False
+    loop: asyncio.AbstractEventLoop = field(default_factory=asyncio.get_running_loop)
+    signs: dict[Address, tuple[int, float]] = field(default_factory=dict)
+    """The boot of each server and the time of its last answer that was a sign of life (signs_of_life.py)."""
 
     def add(self, stream: Stream) -> None:
         self.readers[stream.id] = stream
         if stream.dst not in self.pinged:
             self.pinged.add(stream.dst)
-            self._ping_later(stream.dst)
+            self._ping_later(stream.dst, 0)
 
-    def _ping_later(self, server: Address) -> None:
-        pause = until_tick(asyncio.get_running_loop().time(), self.keepalive) if self.is_aligned else self.keepalive
-        self.host.routine.with_peer(server).call_later(pause, partial(self._ping, server))
+    def take_sign_of_life(self, server: Address, boot: int) -> None:
+        if server in self.pinged:
+            self.signs[server] = (boot, self.loop.time())
 
-    def _ping(self, server: Address) -> None:
-        now = asyncio.get_running_loop().time()
+    def _ping_later(self, server: Address, saved: int) -> None:
+        pause = until_tick(self.loop.time(), self.keepalive) if self.is_aligned else self.keepalive
+        self.host.routine.with_peer(server).call_later(pause, partial(self._ping, server, saved))
+
+    def _ping(self, server: Address, saved: int) -> None:
+        """`saved` is the number of pings in a row that were left out."""
+        now = self.loop.time()
+        has_answered = now - self.signs.get(server, NO_SIGN)[1] < self.keepalive
+        if has_answered and saved < MAX_SAVED_PINGS:
+            self._ping_later(server, saved + 1)
+            return
         read = [stream for stream in self.readers.values() if stream.dst == server and stream.check_alive(now)]
         if not read:
             self.pinged.discard(server)
+            self.signs.pop(server, None)
             return
         # Without those just opened: the ping must not overtake the request that opens them.
         ids = [stream.id for stream in read if now - stream.opened >= self.keepalive / 2]
         if ids and not self.host.ports.refuse(server, PING):
             self.host.bus.send(server, PING, ids)
-        self._ping_later(server)
+        # A server that was silent may have restarted, so one more ping follows its first answer.
+        self._ping_later(server, 0 if has_answered else MAX_SAVED_PINGS)
 
     def refused(self, refusal: Refusal) -> None:
         """Breaks the streams that were opened until then. So a refused ping ends those whose reset was lost."""
@@ -147,11 +164,13 @@ class StreamMultiplexer:
         """One item for several streams, whose readers must not change it; an item for each; or a keep-alive."""
         if type(body) is not list or len(body) not in (1, 2) or type(body[0]) is not list:
             return
+        now, is_keepalive = self.loop.time(), len(body) == 1
         for place in body[0]:
             if type(place) is list and len(place) in (2, 3) and type(place[0]) is int:
                 reader = self.readers.get(place[0])
-                if reader is not None:
-                    reader.deliver(place[1:] if len(place) == 3 else [place[1], *body[1:]], boot)
+                if reader is None or (is_keepalive and reader.keep_alive(place[-1], boot, now)):
+                    continue
+                reader.deliver(place[1:] if len(place) == 3 else [place[1], *body[1:]], boot)
 
 
 class Stream:
@@ -200,16 +219,29 @@ class Stream:
                 if self._error is not None:
                     raise self._error
                 raise StopAsyncIteration
-            self._waiter = asyncio.get_running_loop().create_future()
+            self._waiter = self._streams.loop.create_future()
             await self._waiter
         return self._items.popleft()
 
     def check_alive(self, now: float) -> bool:
         """Whether the stream goes on; it ends when its server has been silent for too long."""
-        alive_at = max(self._last, self._streams.host.routine.with_peer(self.dst).skipped_until())
-        if not self._over and now - alive_at > MAX_MISSED_KEEPALIVES * self._streams.keepalive:
+        patience = MAX_MISSED_KEEPALIVES * self._streams.keepalive
+        if self._over or now - self._last <= patience:
+            return not self._over
+        boot, answered_at = self._streams.signs.get(self.dst, NO_SIGN)
+        alive_at = self._streams.host.routine.with_peer(self.dst).skipped_until()
+        if boot == self._boot or self._boot < 0:
+            alive_at = max(alive_at, answered_at)
+        if now - alive_at > patience:
             self._finish(StatusError("StreamBroken", f"{self.dst} has been silent on {self.kind}"))
         return not self._over
+
+    def keep_alive(self, seq: Any, boot: int, now: float) -> bool:
+        """Takes the usual keep-alive, which shows that nothing was missed. Returns False for any other."""
+        if seq != self._seq or boot != self._boot:
+            return False
+        self._last = now
+        return True
 
     def server_ended(self) -> None:
         if not self._over:
@@ -227,7 +259,7 @@ class Stream:
             if (boot, serving) > (self._boot, self._serving):
                 self._superseded(body, boot)
             return
-        self._last = asyncio.get_running_loop().time()
+        self._last = self._streams.loop.time()
         if len(body) == 1:  # a keep-alive
             if seq > self._seq:
                 self._miss()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 import msgpack
@@ -23,8 +25,10 @@ _OPENING = bytes((*range(0x80, 0xA0), *range(0xDC, 0xE0)))
 """First bytes of maps and arrays in msgpack."""
 
 _packer = msgpack.Packer(use_bin_type=True, autoreset=True)
-_pack: Final = _packer.pack
-_unpack: Final = msgpack.unpackb
+pack_directly: Final[Callable[[Any], bytes]] = _packer.pack
+"""Does what `pack` does, without a call in Python."""
+unpack_directly: Final[Callable[[bytes | memoryview], Any]] = partial(msgpack.unpackb, strict_map_key=False)
+"""Does the same for `unpack`, for bytes that this process has packed. It raises msgpack's own errors."""
 
 
 class WireError(ValueError):
@@ -33,14 +37,14 @@ class WireError(ValueError):
 
 def pack(value: Any) -> bytes:
     """TypeError for a type that msgpack does not know: a bug in the caller."""
-    data: bytes = _pack(value)
+    data: bytes = pack_directly(value)
     return data
 
 
 def unpack(data: bytes | memoryview) -> Any:
     """The value, or WireError. Maps with string keys come back as dict, binaries as bytes."""
     try:
-        return _unpack(data, strict_map_key=False)
+        return unpack_directly(data)
     except Exception as error:  # msgpack raises a dozen kinds, ValueError to StackError; all mean one thing
         raise WireError(f"not msgpack: {type(error).__name__}: {error}") from None
 
@@ -57,7 +61,7 @@ def encode(
     body: Any,
 ) -> bytes:
     """One frame: a msgpack array of ten, the version first."""
-    data: bytes = _pack((VERSION, kind, src, dst, boot, id, corr, timeout, lamport, body))
+    data: bytes = pack_directly((VERSION, kind, src, dst, boot, id, corr, timeout, lamport, body))
     return data
 
 
@@ -90,6 +94,8 @@ def decode(frame: bytes | memoryview) -> Envelope:
 
 def nests_deeper(body: Any, packed: bytes | memoryview, most: int) -> bool:
     """Whether `body`, which `packed` holds as msgpack, has more than `most` levels of maps and lists."""
+    if len(packed) <= most:
+        return False
     # Each level of nesting costs a byte that can open a map or an array: with few of them there is nothing to check.
     # A long frame has many such bytes, and counting them costs more than the check.
     if len(packed) <= SHORT_FRAME and len(packed) - len(bytes(packed).translate(None, _OPENING)) <= most:

@@ -43,6 +43,8 @@ class NodeAgent:
             min(timing.request_timeout, max(timing.node_monitor_grace / 4, 0.25))
         )
         self._report_due = 0.0
+        self._up_to_date: tuple[Object, Machine] | None = None
+        """The last Node whose status said all about this machine. Until one of them changes, there is nothing new."""
         self._is_cordoned = False
         self._announced: list[NodeEvent] = []
         """The Events about a status that is not written yet. A further attempt does not repeat them."""
@@ -92,9 +94,10 @@ class NodeAgent:
         """Create first: most boots are first boots, and need one request less so."""
         bare = new_node(self._context.config)
         decision = Decision(f"Node/{self._name}", "node-registered", {}, (Started(),))
+        # Without its capacity, the scheduler would find the new node full.
+        status = node_status(self._context.config, bare, self._machine(), self._context.host.clock.now())
         try:
-            # Without its capacity, the scheduler would find the new node full.
-            node = await self._carry_out(decision, self._client.create({**bare, "status": self._wanted(bare)}))
+            node = await self._carry_out(decision, self._client.create({**bare, "status": status}))
         except StatusError as error:
             if error.reason != "AlreadyExists":
                 raise
@@ -120,13 +123,16 @@ class NodeAgent:
 
     async def _update_status(self) -> None:
         context, host, node = self._context, self._context.host, self._context.node
-        written = node.get("status") or {}
-        wanted = self._wanted(node)
-        has_changed = differs(wanted, written)
+        machine, is_due = self._machine(), host.clock.monotonic() >= self._report_due
+        if (node, machine) == self._up_to_date and not is_due:
+            return
+        wanted = node_status(context.config, node, machine, host.clock.now())
+        has_changed = differs(wanted, node.get("status") or {})
+        self._up_to_date = None if has_changed else (node, machine)
         if has_changed:
             self._announce(transition_events(node, wanted))
         self._announce_cordon(node)
-        if has_changed or host.clock.monotonic() >= self._report_due:
+        if has_changed or is_due:
             # The patch replaces all conditions, and must not drop one that another client has added meanwhile.
             patch = {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "status": wanted}
             write = self._client.patch("Node", self._name, patch, subresource="status")
@@ -149,9 +155,9 @@ class NodeAgent:
         record(self._context.host, decision._replace(revision=meta.revision_of(node)))
         return node
 
-    def _wanted(self, node: Object) -> Object:
-        machine = Machine(self._boot_id, self._context.runtime.images(), pressure=[*self._context.pressure.conditions])
-        return node_status(self._context.config, node, machine, self._context.host.clock.now())
+    def _machine(self) -> Machine:
+        images, pressure = [*self._context.runtime.images()], [*self._context.pressure.conditions]
+        return Machine(self._boot_id, images, pressure=pressure)
 
     def _take_answer(self, node: Object) -> None:
         if meta.revision_of(node) >= meta.revision_of(self._context.node):

@@ -498,7 +498,8 @@ def open_reads(state: State) -> None:
         confirm_reads(state)
     elif state.leases and state.now >= reads.opened_at + 0.5 * state.config.heartbeat_seconds:
         reads.open_empty_round(state.now)
-        confirm_reads(state)
+        if len(state.configuration.voters) == 1:  # with more, a new round needs an answer
+            confirm_reads(state)
 
 
 def confirm_reads(state: State) -> None:

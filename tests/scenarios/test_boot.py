@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 
 import pytest
 
 from cluster._kubernetes.api.meta import condition
+from cluster._world.faults import Loss
 from tests.scenarios.clusters import Cluster, run_scenario
 
 pytestmark = pytest.mark.slow
@@ -33,14 +35,16 @@ def test_boot(rng: int) -> None:
     run_scenario(scenario, seed=rng)
 
 
-def test_watches_of_unused_kinds_share_their_bookmarks():
+@pytest.mark.parametrize(("kinds", "own"), [((), 0), (("nothing",), 6)])
+def test_watches_share_their_bookmarks_unless_a_fault_may_be_aimed_at_a_kind_in_use(kinds, own):
     async def scenario(c):
+        await c.world.fault(Loss(kinds=kinds, probability=0))
         await asyncio.sleep(1)
         since = c.world.time()
         await asyncio.sleep(3)
         sent = [r for r in c.world.notes("send") if r[0] > since and "controller-manager-0" in (r[2], r[6])]
-        kinds = [record[5] for record in sent]
-        assert kinds.count("unused.watch.items") == kinds.count("node.watch.item") == 6
-        assert not {"job.watch.item", "job.watch"} & set(kinds), "no bookmark of its own, and the watch goes on"
+        counts = Counter(record[5] for record in sent)
+        assert (counts["bookmark.watch.items"], counts["node.watch.item"]) == (6, own)
+        assert not {"job.watch.item", "job.watch"} & set(counts), "no bookmark of its own, and the watch goes on"
 
     run_scenario(scenario, masters=1, workers=1)

@@ -84,8 +84,9 @@ def test_a_cpu_request_protects_from_a_neighbour():
 
 @pytest.mark.parametrize("action", ["kill", "pause"])
 def test_threads_work_side_by_side_and_need_no_kubelet(action):
+    """The kubelet is back before its node counts as lost, whenever its last heartbeat was."""
     env = {COST: "500ms", "CAPSTAN_THREADS": "3"}
-    run, _ = play(scenario({"wait": "1s"}, {action: "kubelet-0", "for": "2s"}, WAIT, env=env), 0)
+    run, _ = play(scenario({"wait": "1s"}, {action: "kubelet-0", "for": "1400ms"}, WAIT, env=env), 0)
     assert not [op for op in run.operations if op.error]
     assert all(0.5 < op.end - op.start < 0.51 for op in run.operations[:20])
 

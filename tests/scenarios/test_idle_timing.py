@@ -1,4 +1,4 @@
-"""The timing that `up` gives a small cluster sends less than the profile `fast`, and reacts to faults as soon."""
+"""A small cluster sends less than the bare profile `fast` would, in both worlds, and reacts to faults as soon."""
 
 from __future__ import annotations
 
@@ -7,19 +7,39 @@ from collections import Counter
 
 import pytest
 
+import capstan
 from cluster._base.config import PROFILES, Timing
 from cluster._base.ticks import until_tick
+from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._kubernetes.api.meta import condition
+from cluster._world.wire import unpack
 from tests.scenarios.clusters import Cluster, run_with_timing
+from tests.scenarios.test_shipped_scenarios import load
 
 FAST = PROFILES["fast"]
-IDLE = FAST.for_processes(3)
+IDLE = FAST.for_workers(3)
 
 
 def test_only_a_small_fast_cluster_gets_it() -> None:
     assert IDLE.is_aligned
-    assert FAST.for_processes(11) == FAST
-    assert PROFILES["kubernetes"].for_processes(3) == PROFILES["kubernetes"]
+    assert FAST.for_workers(11) == FAST
+    assert PROFILES["kubernetes"].for_workers(3) == PROFILES["kubernetes"]
+
+
+@pytest.mark.parametrize("world", ["sim", "proc"])
+def test_a_scenario_has_the_timing_of_up_in_both_worlds(world):
+    assert cluster_spec(load("master-lost"), RunEnvironment(world)).timing == IDLE
+
+
+@pytest.mark.slow
+def test_a_simulated_cluster_has_it_too():
+    with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
+        cluster.sleep(1)
+        renewed = []
+        for _ in range(20):
+            cluster.sleep(0.05)
+            renewed.append(cluster.get("lease", "kube-scheduler", namespace="kube-system")["spec"]["renewTime"])
+    assert len(set(renewed)) == 1 + 1 / IDLE.leader_renew
 
 
 @pytest.mark.parametrize(("now", "tick"), [(10.0, 10.25), (10.1, 10.25), (10.249, 10.5)])
@@ -44,8 +64,48 @@ def sent_while_idle(timing: Timing) -> Counter[str]:
 @pytest.mark.slow
 def test_an_idle_cluster_sends_half_as_much_and_keeps_its_watches() -> None:
     kinds = sent_while_idle(IDLE)
-    assert kinds.total() <= sent_while_idle(FAST).total() / 2
+    assert kinds.total() <= min(sent_while_idle(FAST).total() / 2, 5 * 230)
     assert [kind for kind in kinds if kind.endswith((".watch", ".list"))] == []
+    ticks = 5 / IDLE.leader_renew
+    assert kinds["store.watch.item"] <= 3 * ticks + 6, "the renewals of a tick are one entry"
+    assert kinds["lease.watch.item"] <= ticks + 2, "only the leading controller manager watches Leases"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("kind", "waits"), [("Lease", True), ("ConfigMap", False)])
+def test_only_the_update_of_a_lease_waits_for_those_of_its_tick(kind, waits):
+    async def scenario(cluster: Cluster) -> None:
+        now, version = asyncio.get_running_loop().time, "coordination.k8s.io/v1" if kind == "Lease" else "v1"
+        metadata = {"name": "mine", "namespace": "default"}
+        made = await cluster.client.create({"apiVersion": version, "kind": kind, "metadata": metadata})
+        await asyncio.sleep(1 + until_tick(now(), IDLE.leader_renew) + 0.003)
+        began = now()
+        await cluster.client.update({**made, "metadata": {**made["metadata"], "labels": {"a": "b"}}})
+        assert (now() - began > 0.012) == waits
+        assert now() - began < 0.025
+
+    run_with_timing(scenario, IDLE)
+
+
+@pytest.mark.slow
+@pytest.mark.plain
+def test_no_apiserver_changes_an_object_that_it_shares_with_the_others(monkeypatch):
+    decoded = []
+
+    def remembering(data):
+        decoded.append((data, unpack(data)))
+        return decoded[-1][1]
+
+    async def scenario(cluster: Cluster) -> None:
+        await cluster.apply("deployment-spread")
+        await asyncio.sleep(1)
+        await cluster.world.poweroff("worker-1")
+        await asyncio.sleep(3)
+
+    monkeypatch.setattr("cluster._world.sim.host.unpack", remembering)
+    run_with_timing(scenario, IDLE)
+    assert {"Pod", "Node", "Lease", "Deployment"} <= {obj["kind"] for _, obj in decoded}
+    assert [obj for data, obj in decoded if obj != unpack(data)] == []
 
 
 def roles(cluster: Cluster, role: str) -> list[tuple[float, str]]:

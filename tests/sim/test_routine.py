@@ -60,9 +60,9 @@ def cost_of_waiting(pods, *faults):
     with SimWorld(0) as world:
         running = world.loop.create_task(Runner(world, played, 0).run())
         world.run(asyncio.sleep(30))
-        before = world.loop._tie
+        before = world.loop.tie
         world.run(asyncio.sleep(120))
-        timers = world.loop._tie - before
+        timers = world.loop.tie - before
         assert not running.done()
         world.run(asyncio.wait_for(running, None))
         return sent(world.network.records, 30, 150).total() / 120, timers / 120

@@ -26,7 +26,7 @@ from cluster._base.compiled import LIBRARY, MANIFEST, PLAIN, ROOT, SUFFIX, VARIA
 
 CORES = {
     "cluster/_kubernetes/api": "walkers",
-    "cluster/_world": "hindrances raft_summary rpc rpc_batching ruleset stream wire",
+    "cluster/_world": "hindrances raft_summary rpc rpc_batching ruleset signs_of_life stream wire",
     "cluster/_world/decisions": "failed_requests values",
     "cluster/_world/sim": "disk host loop owner",
     "store": "codec duties member",
@@ -34,7 +34,7 @@ CORES = {
     "store/mvcc": "history leases lessor rows space transactions watchers",
     "store/raft": "adaptive_timeout confchange config decisions election follower leader log messages node "
     "progress quorum read_index state",
-    "store/server": "admin_service commands kv_service maintenance pending sessions snapshotter switches "
+    "store/server": "admin_service commands gathering kv_service maintenance pending sessions snapshotter switches "
     "state_machine storage term_guard watch_service",
     "store/wal": "format log records",
 }

@@ -13,7 +13,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from cluster._base import compiled, timers
+from cluster._base import compiled
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.addresses import BALANCER, machine_ip
 from cluster._base.config import REPAIRED_RAFTOS, ClusterSpec
@@ -120,8 +120,7 @@ def plan_from_flags(where: Path, given: Mapping[str, Any]) -> Boot:
     if (where / SPEC).exists() or (has_run(where) and not _replace_lost_spec(where, given)):
         startup.report(check_spec(where))
     spec = options.make_spec(where, **options.with_saved_flags(where, flags, list(given)))
-    timing = timers.for_processes(spec.timing, spec.timers, spec.workers)
-    return Boot(replace(spec, timing=timing), policy, *rest[1:])
+    return Boot(spec, policy, *rest[1:])
 
 
 def _replace_lost_spec(where: Path, given: Mapping[str, Any]) -> bool:

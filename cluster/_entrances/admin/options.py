@@ -143,7 +143,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         engine=engine,
         profile=profile,
         runtime=flags["runtime"],
-        timing=timers.applied(flags.get("timing", PROFILES[profile]), flags.get("timers", {})),
+        timing=timers.of_cluster(flags.get("timing", PROFILES[profile]), flags.get("timers", {}), flags["workers"]),
         timers=flags.get("timers", {}),
         pack=flags.get("pack", 0),
         zones=zones,

@@ -115,7 +115,7 @@ def _is_edited(field: str, value: float, old: ClusterSpec, where: Path) -> bool:
     if old.profile == "kubernetes" and _NAMES.get(field) not in old.timers:
         return False  # earlier releases and the gym have stored other times under that name
     plain = timers.timing_for(old.profile, changed(old.timers, ()))
-    possible = [plain, plain.for_processes(0), plain.federated(1)] + ([Timing()] if field in _ADDED_LATER else [])
+    possible = [plain, plain.for_workers(0), plain.federated(1)] + ([Timing()] if field in _ADDED_LATER else [])
     return not any(math.isclose(getattr(timing, field), value) for timing in possible)
 
 

@@ -89,8 +89,6 @@ class RunEnvironment:
     """The run's folder, if the cluster is the run's own and consists of processes."""
     tap: Callable[[Record, bytes], None] | None = None
     """Gets the record and the packed body of each simulated message."""
-    has_timing_of_up: bool = False
-    """Whether the cluster saves idle work as one of `up` does. Otherwise both worlds have the very same intervals."""
 
 
 SIM = RunEnvironment()
@@ -106,9 +104,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
         remedy = f"one of {', '.join(PROFILES)}"
         raise UsageError(f"unknown profile {shape.profile!r}", place=scenario.place, remedy=remedy)
     pack = default_pack(shape.workers) if shape.pack is None else shape.pack
-    timing = timers.timing_for(shape.profile, shape.timers)
-    if environment.has_timing_of_up:
-        timing = timers.for_processes(timing, shape.timers, shape.workers)
+    timing = timers.of_cluster(PROFILES[shape.profile], shape.timers, shape.workers)
     try:
         return ClusterSpec(
             masters=0 if shape.only == "hosts" else shape.masters,

@@ -285,6 +285,7 @@ STORE_OPTIONS = (
     "retransmit",
     "pre_vote",
     "blocking_sync",
+    "gather_period",
 )
 """Of engine raft: all fields of `store.config.Config` except the list of members."""
 

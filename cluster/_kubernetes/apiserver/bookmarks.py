@@ -2,7 +2,7 @@
 
 Some controllers wait for a bookmark after a change of another kind, but none does after a heartbeat. So with
 `Timing.idle_bookmark`, the components of an idle cluster get one keep-alive for all their watches instead. That stops
-while a fault is in force, since a fault may be aimed at the messages of one watch.
+while a fault is in force that may be aimed at the messages of one watch.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ async def send_bookmarks(rpc: Rpc, cache: WatchCache, broadcaster: WatchBroadcas
         await asyncio.sleep(until_tick(now(), timing.bookmark) if timing.is_aligned else timing.bookmark)
         if timer.is_skipping() and broadcaster.changed_kinds <= _HEARTBEAT_KINDS:
             continue
-        is_idle = broadcaster.changed_kinds <= {"Lease"} and not host.has_faults()
+        is_idle = broadcaster.changed_kinds <= {"Lease"} and not host.has_selective_faults()
         if is_idle and now() < due:
             broadcaster.bookmark_all_but(is_component, cache.revision)
             rpc.send_keepalives("idle.watch", is_component)

@@ -162,7 +162,7 @@ class BusHandlers:
 
     def __init__(self, server: Apiserver) -> None:
         self._server = server
-        self._bookmarks = ItemBundler(server.host, "unused.watch")
+        self._bookmarks = ItemBundler(server.host, "bookmark.watch")
         self._turnstile = Turnstile()
 
     def register(self) -> None:
@@ -237,14 +237,16 @@ class BusHandlers:
         """Until the reader leaves, or the events that it would need are no longer kept."""
         server = self._server
 
-        def send(events: list[bytes]) -> None:
-            # Most kinds that controllers watch have no objects; their bookmarks would keep an idle cluster busy.
-            if kind is not ANY_KIND and server.cache.is_unused(kind.key):
+        def send_bookmark(events: list[bytes]) -> None:
+            """A host gets its bookmarks in one message, unless a fault may be aimed at this watch."""
+            is_unused = kind is not ANY_KIND and server.cache.is_unused(kind.key)
+            if is_unused or not server.host.has_selective_faults():
                 self._bookmarks.send(sender, events)
             else:
                 sender.send(events)
 
-        sink = WatchSink(send, timeout=server.config.timing.request_timeout, user=sender.to)
+        timeout = server.config.timing.request_timeout
+        sink = WatchSink(sender.send, timeout=timeout, user=sender.to, send_bookmark=send_bookmark)
 
         async def open_watch(kind: Kind, call: Call) -> Callable[[], Awaitable[None]]:
             if kind is ANY_KIND:

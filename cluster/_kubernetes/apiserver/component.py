@@ -94,11 +94,11 @@ class Apiserver:
         on_full = partial(record, host, Decision(QUOTA, STORE_FULL, waits=True))
         on_room = partial(record, host, Decision(QUOTA, STORE_HAS_ROOM))
         connection = StoreConnection(timing, self._monitor, on_full, on_room)
-        storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection)
+        storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection, host.unpack_shared)
         self._reencryption = Reencryption(storage, timing.request_timeout)
         self.cache = WatchCache(KINDS, config.window, config.window_bytes, config.window_seconds)
         self.store_health = StoreCheck(storage, timing.store_health_timeout)
-        self.rotation = Rotation(host, self.store_health.check, timing.balancer_check)
+        self.rotation = Rotation(host, self.store_health.check, timing.balancer_check, is_aligned=timing.is_aligned)
         self.broadcaster = WatchBroadcaster()
         self.cacher = Cacher(
             host, storage, self.cache, self.broadcaster, timeout=timing.request_timeout / 2, trace=config.trace

@@ -19,6 +19,13 @@ class Deadlines:
         if deadline < self._earliest:
             self._set_timer(deadline)
 
+    def remove(self, timeout: asyncio.Timeout) -> None:
+        """The last one takes the timer with it, which would wake an idle process for nothing."""
+        self.pending.pop(timeout, None)
+        if not self.pending and self._timer is not None:
+            self._timer.cancel()
+            self._timer, self._earliest = None, inf
+
     def _set_timer(self, when: float) -> None:
         if self._timer is not None:
             self._timer.cancel()

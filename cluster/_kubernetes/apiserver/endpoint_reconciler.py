@@ -62,7 +62,10 @@ class EndpointReconciler:
                 await self._write(wanted)
 
     async def _live_addresses(self) -> list[str]:
-        found = await self._connection.read(partial(self._store.range, PREFIX, prefix_end(PREFIX)), self._period)
+        # At the same tick all apiservers read, and each would cost the leader a round of messages.
+        read = "lease" if self._connection.timing.is_aligned else "linearizable"
+        listing = partial(self._store.range, PREFIX, prefix_end(PREFIX), read=read)
+        found = await self._connection.read(listing, self._period)
         return [kv.key.removeprefix(PREFIX).decode(errors="replace") for kv in found.kvs]
 
     async def _renew(self) -> bool:

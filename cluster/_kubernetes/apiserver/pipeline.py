@@ -224,7 +224,7 @@ class RequestPipeline:
                         return await request.handle(call)
                     return await with_effect(effect, call, partial(request.handle, call))
                 finally:
-                    self._deadlines.pending.pop(timeout, None)
+                    self._deadlines.remove(timeout)
         except TimeoutError:
             if not self.ready.is_set():
                 raise errors.not_ready() from None

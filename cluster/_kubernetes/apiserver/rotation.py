@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from cluster._base.errors import StatusError
+from cluster._base.ticks import until_tick
 from cluster._world.decisions.failed_requests import FAILING
 from cluster._world.decisions.values import Decision, record
 from cluster._world.host import Host
@@ -20,10 +21,13 @@ _SUBJECT = "readiness:apiserver"
 
 
 class Rotation:
-    def __init__(self, host: Host, check: Callable[[], Awaitable[bool]], pause: float) -> None:
+    def __init__(
+        self, host: Host, check: Callable[[], Awaitable[bool]], pause: float, *, is_aligned: bool = False
+    ) -> None:
         self._host = host
         self._check = check
         self._pause = pause
+        self._is_aligned = is_aligned
         self._is_in = True
         self._has_clients = asyncio.Event()
         self._streams: dict[asyncio.Timeout, None] = {}
@@ -65,7 +69,8 @@ class Rotation:
     async def _until_checks_in_a_row(self, count: int, *, passed: bool) -> None:
         seen = 0
         while seen < count:
-            await asyncio.sleep(self._pause)
+            now = asyncio.get_running_loop().time()
+            await asyncio.sleep(until_tick(now, self._pause) if self._is_aligned else self._pause)
             seen = seen + 1 if await self._check() == passed else 0
 
     def _refusal(self) -> StatusError:

@@ -227,6 +227,8 @@ class Cache:
         """The watch has delivered all changes up to `revision`."""
         store = self._stores[kind]
         store.revision = max(store.revision, revision)
+        if not store.tombstones:
+            return
         for key in [key for key, removed_at in store.tombstones.items() if removed_at <= revision]:
             del store.tombstones[key]
 

@@ -360,7 +360,7 @@ class Elector:
 
     async def _read(self) -> Object | None:
         try:
-            if self._reads_rarely(asyncio.get_running_loop().time()) and not self._host.has_faults():
+            if self._reads_rarely(asyncio.get_running_loop().time()) and not self._host.has_selective_faults():
                 seen = str(revision_of(self.candidate.observed or {}))
                 return await self._client.get("Lease", self._name, NAMESPACE, resource_version=seen)
             return await self._client.get("Lease", self._name, NAMESPACE)

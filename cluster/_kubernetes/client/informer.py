@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from cluster._base.config import Timing
 from cluster._kubernetes.api.meta import Object, revision_of
@@ -70,11 +70,12 @@ class Informer(Reflector):
                     await asyncio.sleep(0)
 
     def _take(self, type: str, obj: Object) -> None:
+        revision = revision_of(obj)
         if type == "BOOKMARK":
-            self.cache.advance_revision(self.kind, revision_of(obj))
+            self.cache.advance_revision(self.kind, revision)
         else:
             self.cache.apply_event(self.kind, type, obj)
-        self.revision = max(self.revision, revision_of(obj))
+        self.revision = max(self.revision, revision)
 
 
 class InformerSet:
@@ -129,14 +130,15 @@ class InformerSet:
         for informer in self._all():
             informer.forget_failures()
 
-    async def run_after(self, needed: asyncio.Event) -> None:
+    async def run_after(self, needed: asyncio.Event, but: Collection[Reflector] = ()) -> None:
         await needed.wait()
-        await self.run()
+        await self.run(but)
 
-    async def run(self) -> None:
-        """For ever; includes informers that are added later."""
+    async def run(self, but: Collection[Reflector] = ()) -> None:
+        """For ever; includes informers that are added later. The caller runs those in `but` itself."""
         async with asyncio.TaskGroup() as group:
             self._group = group
             for informer in self._all():
-                group.create_task(informer.run())
+                if informer not in but:
+                    group.create_task(informer.run())
             await asyncio.get_running_loop().create_future()

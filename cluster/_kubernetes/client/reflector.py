@@ -55,6 +55,11 @@ class Reflector:
             finally:
                 self._pause = None
 
+    def forget_sync(self) -> None:
+        """Makes it wait for a new list, after a time in which it has not run."""
+        self._synced.clear()
+        self.relist = True
+
     def forget_failures(self) -> None:
         """Ends a back-off at once, and lets the next one begin with the shortest wait."""
         self._retries = None

@@ -1,6 +1,7 @@
 """The controller manager: runs all controllers on the master that holds the Lease.
 
 Informers run on every master, so that a standby takes over with warm caches; queues and workers run on the leader only.
+So does the informer of Leases, which are most of all changes, and which a new leader lists in one request.
 A controller's memory and timers last for one leadership, since Kubernetes' manager exits when it loses its Lease.
 In a large cluster a standby starts its informers when it first leads, as in Kubernetes.
 The response to each write goes into the cache, so that the next reconciliation sees it; Kubernetes' controllers need
@@ -142,6 +143,7 @@ async def serve(host: Host, config: Config, chosen: Sequence[Controller], new_el
         for runner in runners:
             runner.watch_other_kinds(informers, rest)
 
+    of_leader = [informer for informer in informers if informer.kind == "Lease"]
     needed = asyncio.Event()
     elector = new_elector(
         client, host, LEASE, timing, partial(informers.cache.count, "Pod"), partial(informers.cache.count, "Node")
@@ -150,17 +152,20 @@ async def serve(host: Host, config: Config, chosen: Sequence[Controller], new_el
     async def work() -> None:
         needed.set()
         informers.forget_failures()
-        await informers.wait_synced()
-        revision = meta.revision_of(elector.candidate.observed or {})
-        takeover = elector.candidate.has_predecessor
         async with asyncio.TaskGroup() as group:
+            for informer in of_leader:
+                informer.forget_sync()
+                group.create_task(informer.run())
+            await informers.wait_synced()
+            revision = meta.revision_of(elector.candidate.observed or {})
+            takeover = elector.candidate.has_predecessor
             if takeover:
                 group.create_task(client.request_progress(revision))
             for runner in runners:
                 group.create_task(runner.take_over(revision) if takeover else runner.lead(revision))
 
     async with asyncio.TaskGroup() as group:
-        group.create_task(informers.run() if config.warm_standby else informers.run_after(needed))
+        group.create_task(informers.run(of_leader) if config.warm_standby else informers.run_after(needed, of_leader))
         group.create_task(elector.run(work))
 
 

@@ -107,7 +107,7 @@ def _may_blame(seen: Observation, order: Mapping[str, Any]) -> bool:
 
 
 async def _on_containers(scenario: Scenario, order: Mapping[str, Any]) -> Run:
-    environment = RunEnvironment("proc", started_at=runs.now(), has_timing_of_up=True)
+    environment = RunEnvironment("proc", started_at=runs.now())
     if order["cluster"]:
         return await runs.on_cluster(Path(order["cluster"]), scenario, scenario.seed, environment, ignore_progress)
     with tempfile.TemporaryDirectory(prefix="capstan-") as place:

@@ -162,6 +162,7 @@ def _open_host(
         cut_from=network.cut_from,
         names=lambda: network.peers,
         has_faults=lambda: bool(network.rules.rules),
+        has_selective_faults=network.rules.has_selective,
         is_disabled=network.disabled.__contains__,
         faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"), bus.hindrances),
     )

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from contextvars import Context
 from dataclasses import dataclass, field
+from functools import lru_cache
+from heapq import heappush
 from random import Random
 from typing import Any, Final
 
@@ -25,7 +27,7 @@ from cluster._world.sim.disk import DiskState, SimDisk
 from cluster._world.sim.loop import SimLoop
 from cluster._world.sim.owner import Owner
 from cluster._world.sim.schedule import Schedule
-from cluster._world.wire import MAX_FRAME, pack, unpack
+from cluster._world.wire import MAX_FRAME, pack_directly, unpack, unpack_directly
 
 EPOCH = 1767225600.0
 """Wall time at the start of every run: 2026-01-01T00:00:00Z."""
@@ -37,6 +39,8 @@ BATCH = 512
 """Records that go into the digest at once."""
 EVERY: Final = 0xFF
 """A mask: how often deliveries check whether a batch is complete."""
+_SHARED_VALUES = 64
+"""So many decoded values are kept for other hosts, which get the same bytes within milliseconds."""
 
 # Compiled code reads a constant directly, but looks up every other global name when it needs it.
 _new: Final = tuple.__new__
@@ -45,6 +49,9 @@ _SEND: Final = SEND
 _DELIVER: Final = DELIVER
 _RAFT: Final = RAFT
 _MAX_FRAME: Final = MAX_FRAME
+_pack: Final = pack_directly
+_unpack: Final = unpack_directly
+_push: Final[Any] = heappush
 
 
 @dataclass(slots=True)
@@ -156,6 +163,7 @@ class SimNetwork:
         """It gets the record and the packed body of each message that is sent."""
         self.on_note: Callable[[Record], None] | None = None
         """It gets each note of a host, in the turn of that host."""
+        self.unpack_shared: Callable[[bytes], Any] = lru_cache(_SHARED_VALUES)(unpack)
         loop.carry = self._arrive
 
     def true_time(self) -> float:
@@ -174,6 +182,12 @@ class SimNetwork:
                 self._digested += len(part)
             else:
                 del records[: len(part)]
+
+    def _make_room(self) -> None:
+        """Records are digested only before they leave the memory, since most programs never ask for a digest."""
+        if not self._keep or len(self.records) > self.records.in_memory:
+            self._flush()
+            self._digested -= self.records.spill(self._digested)
 
     def hexdigest(self) -> str:
         self._flush()
@@ -257,10 +271,9 @@ class SimNetwork:
         src = wire.src
         self.record((self.loop.now, lamport, host.name, boot.number, _DELIVER, kind, src, src_boot, id))
         if not delivered & EVERY and not self.is_forkable:
-            self._flush()
-            self._digested -= self.records.spill(self._digested)
+            self._make_room()
             self.housekeeping()
-        fields = (kind, src, host.name, src_boot, id, message[5], message[6], lamport, unpack(message[8]))
+        fields = (kind, src, host.name, src_boot, id, message[5], message[6], lamport, _unpack(message[8]))
         envelope = _new(_Envelope, fields)  # Envelope(...) at half the cost
         receiver, run_as = boot.receiver, boot.run_as
         if receiver is None:
@@ -318,7 +331,7 @@ class SimBus:
 
     def send(self, dst: Address, kind: str, body: Any, *, corr: int = 0, timeout: float = 0.0) -> int:
         boot, network, host = self._boot, self._network, self._host
-        data = pack(body)
+        data = _pack(body)
         if boot.dead:
             return 0
         boot.ids = id = boot.ids + 1
@@ -351,7 +364,9 @@ class SimBus:
             now = wire.last
         else:
             wire.last = now
-        self._loop.post(now, message)
+        loop = self._loop  # the code of `post`, for the same reason
+        loop.tie += 1
+        _push(loop.heap, (now, loop.tie, message))
         return id
 
     def defer(self, callback: Callable[[], None]) -> None:
@@ -466,6 +481,9 @@ def make_host(
         power=power,
         cut_from=cut_from,
         names=lambda: network.hosts,
+        has_faults=lambda: bool(network.rules.rules),
+        has_selective_faults=network.rules.has_selective,
+        unpack_shared=network.unpack_shared,
         is_disabled=network.disabled.__contains__,
         mark=_mark,
         faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}"), boot.hindrances),

@@ -113,7 +113,8 @@ class SimLoop(asyncio.AbstractEventLoop):
         self._make_ready: Callable[[SimHandle], None] = self.ready.append
         self.heap: list[tuple[float, int, Any]] = []
         """Time, order, and a handle or a message."""
-        self._tie = 0
+        self.tie = 0
+        """The order of the last item that went into the heap."""
         self.carry: Callable[[Any], None] = _no_network
         """Takes every message that was posted, at its time."""
         self.drifting = False
@@ -183,15 +184,15 @@ class SimLoop(asyncio.AbstractEventLoop):
         if self.drifting and handle.owner is not None:
             when = _true_time(handle.owner, when)
         handle.due = when
-        self._tie += 1
-        _push(self.heap, (when, self._tie, handle))
+        self.tie += 1
+        _push(self.heap, (when, self.tie, handle))
         return handle
 
     def post(self, when: float, message: tuple[Any, ...]) -> None:
         """Pass `message` to `carry` at `when`, true time. It has no owner and cannot be cancelled. (A callback for each
         would cost as much as everything else that the network does.)"""
-        self._tie += 1
-        _push(self.heap, (when, self._tie, message))
+        self.tie += 1
+        _push(self.heap, (when, self.tie, message))
 
     def release(self, owner: Owner) -> None:
         """Run the callbacks that were parked while `owner` was paused, in their order."""

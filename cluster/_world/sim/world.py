@@ -135,7 +135,6 @@ class SimWorld:
             if host.boot is not None:
                 host.boot.dead = True
         tasks = [t for t in asyncio.all_tasks(self.loop) if isinstance(t, SimTask)]
-        self.network.hexdigest()
         self.loop.discard(sorted(set(tasks).union(self._killed_tasks, *self._releasable), key=lambda t: t.serial))
         self._killed_tasks.clear()
         self._releasable.clear()

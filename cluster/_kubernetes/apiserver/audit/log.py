@@ -11,6 +11,7 @@ from typing import Any
 
 import orjson
 
+from cluster._base.ticks import until_tick
 from cluster._kubernetes.api.meta import timestamp
 from cluster._kubernetes.apiserver.audit import policy as audit_policy
 from cluster._kubernetes.apiserver.audit.policy import AuditPolicy, AuditRecord, AuditRule
@@ -84,7 +85,7 @@ class AuditLog:
         written = self._host.disk.size(FILE) if FILE in self._host.disk.names(FILE) else 0
         try:
             while not self._failed:
-                await asyncio.sleep(FLUSH)
+                await asyncio.sleep(until_tick(asyncio.get_running_loop().time(), FLUSH))
                 written = await self._flush(written)
         finally:
             if self._buffer and not self._failed:

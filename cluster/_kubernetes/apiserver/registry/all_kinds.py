@@ -24,7 +24,6 @@ from cluster._kubernetes.apiserver.registry.reads import CHUNK, WatchSink
 from cluster._kubernetes.apiserver.registry.strategy import DeleteOptions
 from cluster._kubernetes.apiserver.registry.writes import WriteVerbs
 from cluster._kubernetes.apiserver.storage.broadcaster import (
-    CacheWatcher,
     Codec,
     WatchBroadcaster,
     encode_event,
@@ -103,7 +102,7 @@ class AllKinds:
                 await self._cacher.wait_for_revision(revision)
         except TimeoutError:
             raise errors.too_new(revision, self._cache.revision) from None
-        watcher = CacheWatcher("", EVERYTHING, sink.send, end, METADATA, sink.user)
+        watcher = sink.watcher("", EVERYTHING, end, METADATA)
         # No await from here to `add_for_all_kinds`: an event in between would be lost.
         changes = self._cache.since_all((kind for kind in self._cache.kinds() if kind not in but), revision)
         events = [encode_event(METADATA, EVERYTHING.event_type(change), change) for change in changes]

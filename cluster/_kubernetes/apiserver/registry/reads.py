@@ -88,6 +88,15 @@ class WatchSink:
     send_initial_events_end: bool = False
     user: str = ""
     changes_only: bool = False
+    send_bookmark: Callable[[Events], None] | None = None
+    """It takes the place of `send` for periodic bookmarks."""
+
+    def watcher(
+        self, kind: str, selection: Selection, end: Callable[[StatusError], None], codec: Codec
+    ) -> CacheWatcher:
+        watcher = CacheWatcher(kind, selection, self.send, end, codec, self.user)
+        watcher.send_bookmark = self.send_bookmark or self.send
+        return watcher
 
     def begins_with_changes(self, revision: int | None) -> bool:
         return self.changes_only or (bool(revision) and not self.send_initial_events_end)
@@ -213,7 +222,7 @@ class ReadVerbs:
         self._check_readable(kind, selection, args)
         if kind.model is not None:
             return await self._custom_watch(kind, selection, revision, sink).run(self._broadcaster)
-        watcher = CacheWatcher(kind.key, selection, sink.send, end, sink.codec, sink.user)
+        watcher = sink.watcher(kind.key, selection, end, sink.codec)
         # No await from here to `add`: an event in between would be lost.
         events = self._first(kind, selection, revision, sink, computed)
         for at in range(0, len(events), CHUNK):

@@ -32,7 +32,18 @@ INDEXED_FIELD = "spec.nodeName"
 class CacheWatcher:
     """One watch. `send`: delivers events in the form of `codec`. `end`: ends the watch with an error."""
 
-    __slots__ = ("codec", "end", "kind", "name", "selection", "send", "sent_revision", "take_changes", "user")
+    __slots__ = (
+        "codec",
+        "end",
+        "kind",
+        "name",
+        "selection",
+        "send",
+        "send_bookmark",
+        "sent_revision",
+        "take_changes",
+        "user",
+    )
 
     def __init__(
         self,
@@ -48,6 +59,7 @@ class CacheWatcher:
         self.name = selection.fields.exact("metadata.name")
         self.selection = selection
         self.send = send
+        self.send_bookmark = send
         self.end = end
         self.user = user
         self.sent_revision = 0
@@ -107,23 +119,30 @@ class WatchBroadcaster:
         self._kinds: dict[str, _Watchers] = {kind: _Watchers() for kind in KINDS}
         self._wide: dict[CacheWatcher, Collection[str]] = {}
         """Watches of all kinds, each with the kinds that it leaves out."""
+        self._by_user: dict[str, dict[CacheWatcher, None]] = {}
         self.changed_kinds: set[str] = set()
         """The kinds that have changed since all watches last got a bookmark."""
 
     def __len__(self) -> int:
-        return len(self._wide) + sum(1 for kind in self._kinds.values() for _ in kind.all())
+        return sum(map(len, self._by_user.values()))
 
     def add(self, watcher: CacheWatcher) -> None:
         self._watchers(watcher.kind).add(watcher)
+        self._by_user.setdefault(watcher.user, {})[watcher] = None
 
     def add_for_all_kinds(self, watcher: CacheWatcher, but: Collection[str]) -> None:
         """A watch of every kind, future ones included, except for `but`."""
         self._wide[watcher] = but
+        self._by_user.setdefault(watcher.user, {})[watcher] = None
 
     def remove(self, watcher: CacheWatcher) -> None:
         """Unknown watches are ignored."""
         if self._wide.pop(watcher, None) is None:
             self._watchers(watcher.kind).remove(watcher)
+        own = self._by_user.get(watcher.user, {})
+        own.pop(watcher, None)
+        if not own:
+            self._by_user.pop(watcher.user, None)
 
     def _watchers(self, kind: str) -> _Watchers:
         found = self._kinds.get(kind)
@@ -156,21 +175,25 @@ class WatchBroadcaster:
     def bookmark(self, revision: int) -> None:
         """Send a bookmark to every watch that does not have this revision yet."""
         self.changed_kinds.clear()
-        for kind, watchers in self._kinds.items():
-            _bookmark(kind, watchers.all(), revision)
-        _bookmark("", self._wide, revision)
+        self._bookmark(self._by_user, revision)
 
     def bookmark_for(self, user: str, revision: int) -> None:
         """The same for the watches of one user."""
-        for kind, watchers in self._kinds.items():
-            _bookmark(kind, (watcher for watcher in watchers.all() if watcher.user == user), revision)
+        self._bookmark((user,), revision)
 
     def bookmark_all_but(self, is_spared: Callable[[str], bool], revision: int) -> None:
         """The same for the watches of the users who are not spared."""
-        for kind, watchers in self._kinds.items():
-            if watchers.rest or watchers.pinned:
-                _bookmark(kind, [watcher for watcher in watchers.all() if not is_spared(watcher.user)], revision)
-        _bookmark("", [watcher for watcher in self._wide if not is_spared(watcher.user)], revision)
+        self._bookmark([user for user in self._by_user if not is_spared(user)], revision)
+
+    def _bookmark(self, users: Iterable[str], revision: int) -> None:
+        encoded: dict[tuple[str, str], bytes] = {}
+        for watcher in [watcher for user in users for watcher in self._by_user.get(user, ())]:
+            if watcher.sent_revision < revision:
+                form = (watcher.kind, watcher.codec.name)
+                if form not in encoded:
+                    encoded[form] = watcher.codec.event("BOOKMARK", bookmark_object(watcher.kind, revision))
+                watcher.sent_revision = revision
+                watcher.send_bookmark([encoded[form]])
 
     def close_kind(self, kind: str, error: StatusError) -> None:
         """End the watches of one kind."""
@@ -184,17 +207,6 @@ class WatchBroadcaster:
                 watcher.end(error)
         for watcher in list(self._wide):
             watcher.end(error)
-
-
-def _bookmark(kind: str, watchers: Iterable[CacheWatcher], revision: int) -> None:
-    encoded: dict[str, bytes] = {}
-    for watcher in watchers:
-        if watcher.sent_revision < revision:
-            codec = watcher.codec
-            if codec.name not in encoded:
-                encoded[codec.name] = codec.event("BOOKMARK", bookmark_object(kind, revision))
-            watcher.sent_revision = revision
-            watcher.send([encoded[codec.name]])
 
 
 def encode_event(codec: Codec, type: str, change: WatchCacheEvent) -> bytes:

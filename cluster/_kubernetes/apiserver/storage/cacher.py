@@ -245,7 +245,7 @@ class Cacher:
         try:
             async with asyncio.timeout(None) as self._reading, watch as batches:
                 async for batch in batches:
-                    if batch.events and not self._host.has_faults():
+                    if batch.events and not self._host.has_selective_faults():
                         self._storage.connection.note_change()
                     self._take(batch)
         finally:

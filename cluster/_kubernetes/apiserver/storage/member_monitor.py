@@ -52,6 +52,8 @@ class MemberMonitor:
         self._has_answered = False
         self._valid_until = -inf
         self._trusted_until = -inf
+        self._change_due = -inf
+        """The time by which a member that has a leader delivers its next change."""
         self._leaderless_since = inf
         self._refusals = 0
         self._redial_at = -inf
@@ -85,7 +87,7 @@ class MemberMonitor:
 
     def invalidate(self) -> None:
         """Makes the next request wait for a new probe."""
-        self._valid_until = self._trusted_until = -inf
+        self._valid_until = self._trusted_until = self._change_due = -inf
         self._wanted.set()
 
     def note_change(self) -> bool:
@@ -93,9 +95,10 @@ class MemberMonitor:
         if not self._timing.idle_store_probe or self.state is not MemberState.HAS_LEADER:
             return False
         now = self._loop.time()
+        self._change_due = now + self._timing.leader_renew + self._timing.raft_heartbeat
         if not self.required or self._timer is None or now >= self._trusted_until:
             return True
-        self._valid_until = now + self._timing.leader_renew + self._timing.raft_heartbeat  # the next change is due
+        self._valid_until = self._change_due
         self._timer.cancel()
         self._timer = self._loop.call_at(min(self._valid_until, self._trusted_until), self._wanted.set)
         return True
@@ -108,7 +111,8 @@ class MemberMonitor:
             if len(self._store.members) > 1:
                 await self._probe()
                 is_awaited = self.required and self.state is not MemberState.HAS_LEADER
-                pause = timing.raft_heartbeat if is_awaited else timing.raft_election
+                until_change = self._change_due - self._loop.time()
+                pause = timing.raft_heartbeat if is_awaited else max(timing.raft_election, until_change)
                 if self._loop.time() - self._leaderless_since >= LEADERLESS_ELECTIONS * timing.raft_election:
                     on_no_leader()
             else:
@@ -127,7 +131,7 @@ class MemberMonitor:
         now = self._loop.time()
         if self.required:
             self._note_state(before, now - asked)
-        self._valid_until = now + RECENT
+        self._valid_until = max(now + RECENT, self._change_due)
         self._trusted_until = now + self._timing.idle_store_probe
         self._leaderless_since = min(self._leaderless_since, now) if self.state is MemberState.LEADERLESS else inf
 

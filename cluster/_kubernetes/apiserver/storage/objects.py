@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
@@ -69,11 +69,16 @@ class ObjectStorage:
     """All methods take `timeout`, seconds. `connection.py` has the errors of a store that cannot serve."""
 
     def __init__(
-        self, store: KeySpace, encryption_keys: EncryptionKeys | None = None, connection: StoreConnection | None = None
+        self,
+        store: KeySpace,
+        encryption_keys: EncryptionKeys | None = None,
+        connection: StoreConnection | None = None,
+        unpack_shared: Callable[[bytes], Any] | None = None,
     ) -> None:
         """`encryption_keys`: for encryption at rest; None: objects are not encrypted, and encrypted ones are
         unreadable."""
         self.store = store
+        self._unpack_event = unpack_shared or unpack
         self.connection = connection or StoreConnection(Timing())
         self.encryption_keys = encryption_keys
         self._sent: dict[bytes, tuple[bytes, StoreEvent]] = {}
@@ -86,7 +91,7 @@ class ObjectStorage:
             self._sent_bytes -= len(sent[0])
             if sent[0] == value:
                 return sent[1]._replace(revision=revision)
-        return decode(key, value, revision, self.encryption_keys)
+        return decode(key, value, revision, self.encryption_keys, self._unpack_event)
 
     def _put(self, write: ObjectWrite, key: bytes, obj: Object) -> Put:
         value = self._encoded(write.kind, key, obj)
@@ -193,7 +198,11 @@ def encode(obj: Object) -> bytes:
 
 
 def decode(
-    key: bytes, value: bytes | None, revision: int, encryption_keys: EncryptionKeys | None = None
+    key: bytes,
+    value: bytes | None,
+    revision: int,
+    encryption_keys: EncryptionKeys | None = None,
+    unpack_value: Callable[[bytes], Any] = unpack,
 ) -> StoreEvent | None:
     """An event or key of the store; `value` None for a deletion. None for a key that is no object of a known kind. An
     object that cannot be decrypted is `unreadable`."""
@@ -211,7 +220,7 @@ def decode(
     if value is None:
         return StoreEvent(kind.key, name, revision, None)
     try:
-        obj = unpack(_decrypt(key, value, encryption_keys) if value.startswith(ENCRYPTED_PREFIX) else value)
+        obj = unpack_value(_decrypt(key, value, encryption_keys) if value.startswith(ENCRYPTED_PREFIX) else value)
     except WireError:
         return None
     except DecryptionError as error:

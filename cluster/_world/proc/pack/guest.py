@@ -133,6 +133,7 @@ class Guest:
             faults,
             ports=self.bus,
             is_disabled=network.disabled.__contains__,
+            has_faults=lambda: bool(network.rules.rules),
         )
         self._log.info("started (boot %d, in %s, pid %d)", boot, pack.host.name, os.getpid())
         self._note("boot", {})

@@ -85,7 +85,7 @@ def test_all_entrances_give_the_same_timing(given: dict[str, Any], changes: dict
     wanted = replace(FAST, **changes)
     assert options.simulated_spec({"timers": given}).timing == wanted
     assert cluster_spec(reader.read(writer.dump(scenario(given)), "b.yaml"), SIM).timing == wanted
-    assert up(tmp_path, *as_options(given)).timing == wanted.for_processes(3)
+    assert up(tmp_path, *as_options(given)).timing == wanted.for_workers(3)
 
 
 @pytest.mark.parametrize(
@@ -207,9 +207,9 @@ def test_the_folder_of_an_earlier_release_has_no_edit(tmp_path: Path) -> None:
     data["timing"] = dict(list(data["timing"].items())[:26])
     (tmp_path / SPEC).write_text(json.dumps(data))
     old = load_spec(tmp_path)
-    assert up(tmp_path).timing == FAST.for_processes(3)
+    assert up(tmp_path).timing == FAST.for_workers(3)
     save_spec(tmp_path, old)  # as a restore does, with the defaults of the fields that it lacked
-    assert up(tmp_path).timing == FAST.for_processes(3)
+    assert up(tmp_path).timing == FAST.for_workers(3)
 
 
 def test_nothing_derived_replaces_a_timer(tmp_path: Path) -> None:

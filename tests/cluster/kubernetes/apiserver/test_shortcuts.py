@@ -33,7 +33,7 @@ def test_timeouts_that_share_a_timer_expire_each_at_its_own_deadline(seed):
                 try:
                     await asyncio.sleep(work)
                 finally:
-                    deadlines.pending.pop(timeout, None)
+                    deadlines.remove(timeout)
         except TimeoutError:
             is_late = True
         assert (is_late, loop.time() - began) == (work > limit, pytest.approx(min(work, limit)))

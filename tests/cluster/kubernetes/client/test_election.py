@@ -175,7 +175,7 @@ def test_one_leads_at_a_time_and_another_takes_over(fault: str, seed: int) -> No
     assert [name for name, role in notes if role == "leader"][: len(terms)] == terms
 
 
-OF_UP = PROFILES["fast"].for_processes(3)
+OF_UP = PROFILES["fast"].for_workers(3)
 
 
 async def elected_under_the_timing_of_up(cluster: Cluster) -> Leaders:
