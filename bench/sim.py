@@ -1,8 +1,8 @@
-"""How fast the simulated world is: the whole cluster against real time, runs of a store a second on every core,
-whether failing seeds repeat to the byte, and the memory of a long run.
+"""How fast the simulated world is: the default cluster through a failover, a run of a hunt, an idle cluster with
+Kubernetes' own times, runs of a store a second on every core, whether failing seeds repeat, and the memory of a run.
 
-`--only` takes cluster, runs, compiled, large, replays, memory and longest. The last takes minutes, and runs only if it
-is named, and then once."""
+`--only` takes default, hunt, cluster, runs, compiled, large, replays, memory and longest. The last takes minutes, and
+runs only if it is named, and then once. The first two also measure the checkout in $CAPSTAN_PEER, if that is set."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 
+from bench._harness import default_cluster as _default_cluster
 from bench.rows import Options, Row, missing, row
 from bench.sim_cores import play_on_both
 from bench.sim_memory import peak_of
@@ -28,7 +29,7 @@ from cluster._experiments.execution.register import Plan, run_register
 from cluster._kubernetes.topology import workers
 from cluster._world.sim import SimWorld
 
-_PARTS = ("cluster", "runs", "compiled", "large", "replays", "memory", "longest")
+_PARTS = ("default", "hunt", "cluster", "runs", "compiled", "large", "replays", "memory", "longest")
 """The last is measured only if `--only` names it."""
 VIRTUAL = 300.0
 """Seconds that the whole cluster runs after its nodes are Ready."""
@@ -145,6 +146,10 @@ def run(options: Options) -> list[Row]:
         raise UsageError(f"no part {min(unknown)!r}", place="--only", remedy=f"some of {', '.join(_PARTS)}")
     rows: list[Row] = []
     cores = os.cpu_count() or 1
+    if "default" in parts:
+        rows += _default_cluster.failover_rows(rounds)
+    if "hunt" in parts:
+        rows += _default_cluster.hunt_rows(rounds)
     if "cluster" in parts:
         rows += _cluster_rows(rounds)
     if "runs" in parts:
@@ -166,7 +171,7 @@ def run(options: Options) -> list[Row]:
 
 def _memory_row(seconds: int, rounds: int) -> Row:
     peaks = [peak_of(seconds, seed) for seed in range(rounds)]
-    detail = f"{peaks[0].records:,} records, {peaks[0].operations:,} operations"
+    detail = f"profile kubernetes, {peaks[0].records:,} records, {peaks[0].operations:,} operations"
     return row("sim", f"memory of a simulated run of {seconds:,} s", [peak.megabytes for peak in peaks], "MB", detail)
 
 
@@ -209,7 +214,7 @@ def _cluster_rows(rounds: int) -> list[Row]:
     return [
         row("sim", "whole cluster, kubernetes profile", ratios, "x real time"),
         row("sim", "of it: per second of CPU (what others on the machine take does not count)", per_cpu, "x real time"),
-        row("sim", "messages of the idle cluster", messages, "per virtual s"),
+        row("sim", "messages of the idle cluster", messages, "per virtual s", "profile kubernetes"),
     ]
 
 

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import compileall
 import json
-import os
 import sys
 import tempfile
 from collections.abc import Collection, Iterator, Sequence
@@ -12,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench._harness import differing_services, process_tree
+from bench._harness.checkouts import checkouts
 from bench._harness.tutorial import MANIFESTS, build_images
 from bench.boot import LAUNCH
 from bench.rows import Row, against, missing, row
@@ -21,7 +20,6 @@ from cluster._base.errors import UsageError
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._world.proc.sandbox import support
 
-PEER = "CAPSTAN_PEER"
 _SIZES = {f"cpu-{size}": size for size in (3, 10, 30, 100)}
 PARTS = (*_SIZES, "cpu-containers")
 _REAL = "CPU, three tiers on real containers"
@@ -38,14 +36,14 @@ class _Sample(NamedTuple):
 
 
 def rows(parts: Collection[str], rounds: int, faults: Sequence[str], folder: Path) -> Iterator[Row]:
-    checkouts, seconds = _checkouts(), {}
+    folders, seconds = checkouts(), {}
     options = ["--faults", ",".join(faults)] if faults else []
     sizes = [size for part, size in _SIZES.items() if part in parts]
     for size in sizes:
         file = folder / f"services-{size}.yaml"
         file.write_text(to_yaml(*differing_services.application(size)), "utf-8")
         # The largest is held against our own thirty, and would take an earlier release half an hour.
-        sides = _in_turns(checkouts[:1] if size == 100 else checkouts, [str(file), *options], "sim", rounds, folder)
+        sides = _in_turns(folders[:1] if size == 100 else folders, [str(file), *options], "sim", rounds, folder)
         seconds[size] = [sample.seconds for sample in sides[0]]
         yield _row(f"CPU, {size} differing Services", *sides)
         if size == 100:
@@ -57,26 +55,13 @@ def rows(parts: Collection[str], rounds: int, faults: Sequence[str], folder: Pat
     if obstacle := support.unavailable():
         yield missing(_REAL, f"namespaces are forbidden ({obstacle}); {support.remedy()}", "s")
     else:
-        yield _row(_REAL, *_in_turns(checkouts, [*map(str, MANIFESTS), *options], "proc", rounds, folder))
+        yield _row(_REAL, *_in_turns(folders, [*map(str, MANIFESTS), *options], "proc", rounds, folder))
 
 
-def _checkouts() -> list[Path]:
-    """Returns ours and the peer, with their bytecode written, so that no side pays for that."""
-    found = [LAUNCH.parent]
-    if peer := os.environ.get(PEER):
-        if not Path(peer, LAUNCH.name).is_file():
-            raise UsageError(f"{peer} has no {LAUNCH.name}", place=PEER, remedy="name a checkout of Capstan")
-        found.append(Path(peer).absolute())
-    for checkout in found:
-        for package in ("cluster", "nodes", "store"):
-            compileall.compile_dir(checkout / package, quiet=2)
-    return found
-
-
-def _in_turns(checkouts: list[Path], words: list[str], world: str, rounds: int, folder: Path) -> list[list[_Sample]]:
-    sides: list[list[_Sample]] = [[] for _ in checkouts]
+def _in_turns(folders: list[Path], words: list[str], world: str, rounds: int, folder: Path) -> list[list[_Sample]]:
+    sides: list[list[_Sample]] = [[] for _ in folders]
     for _ in range(rounds):
-        for samples, checkout in zip(sides, checkouts, strict=True):
+        for samples, checkout in zip(sides, folders, strict=True):
             samples.append(_sample(checkout, words, world, Path(tempfile.mkdtemp(dir=folder))))
     return sides
 

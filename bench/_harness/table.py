@@ -168,12 +168,26 @@ PARTS = {
     ),
     "dns": Part("--rounds 5 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
     "sim": Part(
-        "--rounds 5 --only cluster,runs,memory,longest",
+        "--rounds 5 --only default,hunt,cluster,runs,memory,longest",
         (
             Figure(
-                "An idle cluster in the simulator, with the profile `kubernetes`",
-                "whole cluster, kubernetes profile",
+                "The default cluster in the simulator, through a failover, in plain Python",
+                "default cluster through a failover, plain Python",
                 headline=True,
+            ),
+            Figure("CPU of those 70 simulated seconds", "of it: CPU", "bbb46362"),
+            Figure(
+                "CPU from the start of Python until that cluster is Ready",
+                "CPU from the start of Python until its nodes are Ready",
+                "bbb46362",
+            ),
+            Figure(
+                "CPU of a run of `hunt cluster`, in plain Python",
+                "CPU of a run of `hunt cluster`, plain Python",
+                "bbb46362",
+            ),
+            Figure(
+                "An idle cluster in the simulator, with the profile `kubernetes`", "whole cluster, kubernetes profile"
             ),
             Figure("Simulated runs of the store under faults, on one core", "store runs, per core"),
             Figure("Memory of a simulated run of 1,000 s", "memory of a simulated run of 1,000 s"),

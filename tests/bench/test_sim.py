@@ -9,6 +9,7 @@ import pytest
 
 import bench.sim
 import bench.sim_memory
+from bench._harness import checkouts, default_cluster
 from bench.rows import Options
 
 pytestmark = pytest.mark.slow
@@ -27,6 +28,27 @@ def test_the_whole_cluster_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     real, cpu, messages = bench.sim.whole_cluster(1)
     assert min(real, cpu) > 0
     assert messages > 10
+
+
+@pytest.mark.proc
+def test_the_default_cluster_comes_first_and_is_judged_beside_a_peer(monkeypatch):
+    monkeypatch.setattr(default_cluster, "IDLE_SECONDS", 1.0)
+    monkeypatch.setattr(default_cluster, "FAULT_SECONDS", 1.0)
+    monkeypatch.setenv(checkouts.PEER, str(checkouts.LAUNCH.parent))
+    monkeypatch.setattr(bench.sim, "VIRTUAL", 1.0)
+    speed, cpu, start, *_ = bench.sim.run(Options(rounds=1, only=("cluster", "default")))
+    assert speed.value == pytest.approx(3 / cpu.value)
+    assert (cpu.bar, start.bar) == ("<= 0.333 x peer", "<= 0.5 x peer")
+    assert min(cpu.peer, start.peer) > 0
+
+
+@pytest.mark.soak
+@pytest.mark.proc
+def test_a_run_of_a_hunt_is_measured(monkeypatch):
+    monkeypatch.setattr(default_cluster, "HUNT_RUNS", 1)
+    (row,) = bench.sim.run(Options(rounds=1, only=("hunt",)))
+    assert row.value > 0
+    assert row.bar == "<= 0.4 x peer, not judged"
 
 
 @pytest.mark.soak

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 import bench.survive
-from bench._harness import differing_services, process_tree, survive_cpu
+from bench._harness import checkouts, differing_services, process_tree, survive_cpu
 from bench._harness.table import PARTS
 from bench._harness.tutorial import MANIFESTS
 from bench.rows import bars
@@ -89,7 +89,7 @@ def test_a_cell_that_differs_is_counted_and_an_unknown_one_voids_the_figure():
 @pytest.mark.soak
 @pytest.mark.proc
 def test_a_checkout_agrees_with_itself_as_its_peer(monkeypatch, capsys):
-    monkeypatch.setenv(survive_cpu.PEER, str(bench.survive.LAUNCH.parent))
+    monkeypatch.setenv(checkouts.PEER, str(bench.survive.LAUNCH.parent))
     [row] = measured(monkeypatch, capsys, "cpu-3")
     assert row["ratio"] == pytest.approx(row["value"] / row["peer"])
     assert row["detail"].endswith("classes: 3 of 3")
