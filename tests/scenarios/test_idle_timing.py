@@ -128,6 +128,23 @@ def test_a_standby_takes_over_in_time_and_well_after_the_leader_has_stopped(phas
 
 
 @pytest.mark.slow
+def test_the_standby_beside_the_leader_of_the_store_does_not_win_every_takeover():
+    async def scenario(cluster: Cluster) -> None:
+        near, won = (await cluster.store_leader()).replace("store", "scheduler"), []
+        while len(won) < 8:
+            await asyncio.sleep(1.5)
+            leader = await cluster.holder("kube-scheduler")
+            await cluster.world.crash(leader)
+            await asyncio.sleep(1.5)
+            if leader != near:
+                won.append(await cluster.holder("kube-scheduler") == near)
+            await cluster.world.restart(leader)
+        assert set(won) == {True, False}
+
+    run_with_timing(scenario, IDLE, workers=0)
+
+
+@pytest.mark.slow
 def test_an_idle_cluster_notices_a_lost_node_and_a_paused_member_in_time() -> None:
     async def scenario(cluster: Cluster) -> None:
         await asyncio.sleep(2)

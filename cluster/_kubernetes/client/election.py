@@ -267,7 +267,10 @@ class Elector:
         # It reads just after every second renewal, and so sees the last one at most one renewal late.
         lag = retry / 2
         pause = until_tick(now - lag, 2 * self._timing.leader_renew)
-        return pause if pause < left else left + lag
+        if pause < left:
+            return pause
+        # Without jitter, the standby beside the store's leader would win every race for the Lease.
+        return left + lag * (1 + self._host.rng.random())
 
     def _announce(self) -> None:
         lease, message = self.candidate.observed or {}, f"{self.candidate.identity} became leader"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 import pytest
 
@@ -48,7 +48,9 @@ def test_changed_members_are_saved_over_down_and_up(tmp_path_factory: pytest.Tem
     flags = {"masters": 3, "workers": 3, "engine": "raft", "profile": "fast", "runtime": "process"}
     flags |= {"zones": "", "subnet": 0, "etcd": "", "etcd_cacert": "", "etcd_cert": "", "etcd_key": ""}
     flags |= {"etcd_user": "", "etcd_password_file": ""}
-    assert make_spec(where, **with_saved_flags(where, flags, [])) == CHANGED
+    assert make_spec(where, **with_saved_flags(where, flags, [])) == replace(
+        CHANGED, timing=CHANGED.timing.for_workers(3)
+    )
 
 
 def test_other_engines_cannot_change_members() -> None:

@@ -82,10 +82,10 @@ def test_the_values_of_a_profile_can_be_set(profile: str) -> None:
     ],
 )
 def test_all_entrances_give_the_same_timing(given: dict[str, Any], changes: dict[str, Any], tmp_path: Path) -> None:
-    wanted = replace(FAST, **changes)
+    wanted = replace(FAST, **changes).for_workers(3)
     assert options.simulated_spec({"timers": given}).timing == wanted
     assert cluster_spec(reader.read(writer.dump(scenario(given)), "b.yaml"), SIM).timing == wanted
-    assert up(tmp_path, *as_options(given)).timing == wanted.for_workers(3)
+    assert up(tmp_path, *as_options(given)).timing == wanted
 
 
 @pytest.mark.parametrize(

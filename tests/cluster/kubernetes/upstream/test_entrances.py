@@ -65,7 +65,8 @@ def test_python_takes_the_same_options():
 
 
 def test_a_cluster_keeps_its_programs_and_its_own_etcd(tmp_path):
-    spec = ClusterSpec(engine="etcd", runtime="simulated", replace={"scheduler": "upstream"})
+    timing = ClusterSpec().timing.for_workers(3)
+    spec = ClusterSpec(engine="etcd", runtime="simulated", replace={"scheduler": "upstream"}, timing=timing)
     save_spec(tmp_path, spec)
     flags = {name: value for name, value in options.defaults().items() if hasattr(spec, name) or "etcd" in name}
     assert options.make_spec(tmp_path, **options.with_saved_flags(tmp_path, flags, [])) == spec
