@@ -210,7 +210,9 @@ def test_a_cluster_is_stopped_without_a_registry_after_a_pull(machine, tmp_path)
         subprocess.run([*complete, "down", "--wipe"], env=machine.environment, check=False)
 
 
-@pytest.mark.parametrize("library", [("click", "click"), ("pyzmq", "zmq")], ids=["for the parser", "for the command"])
+@pytest.mark.parametrize(
+    "library", [("click", "click"), ("msgpack", "msgpack")], ids=["for the parser", "for the command"]
+)
 def test_a_command_that_needs_the_new_library_installs_it_after_all(library, machine, tmp_path):
     pulled(machine, *library)
     line = f"python3 launch.py -C {tmp_path} get pods"
