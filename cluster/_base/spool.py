@@ -68,7 +68,7 @@ class Spooling(Generic[T]):
 
 
 class IndexedTuple(tuple[T, ...]):
-    """Items in memory. The first selection sorts their indexes by key, since dozens of checks select a few each."""
+    """Holds items in memory, and sorts their indexes by key once, since dozens of checks select a few each."""
 
     _by_key: dict[str, list[int]] | None = None
 

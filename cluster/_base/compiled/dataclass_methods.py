@@ -62,7 +62,7 @@ def _create_later(create: Callable[..., _Function], name: str, *args: Any, **opt
 
 
 def _write_later(name: str, write: Callable[..., _Function], *args: Any) -> _Function:
-    """Also puts off writing the source, for the two methods whose source is long."""
+    """Puts off even the writing of the source, for the two methods whose source is long."""
     return _Deferred(name, partial(write, *args)) if any(map(_is_ours, args)) else write(*args)
 
 

@@ -172,7 +172,7 @@ class RunningCluster:
 
     @cached_property
     def injector(self) -> Injector:
-        """It brings every action and the reader of scenarios, which a cluster does not need in order to start."""
+        """The injector is made late, since it imports every action and the reader of scenarios."""
         from cluster._experiments.execution.injector import Injector
 
         return Injector(self.context)

@@ -73,7 +73,7 @@ class RunLog:
 
     @cached_property
     def events(self) -> Spool[ObjectEvent]:
-        """It is made at its first use, because a cluster without an observer needs no class of the history."""
+        """The observers' events. Their spool is made late, since a cluster without an observer needs no history."""
         from cluster._experiments.history.run import EVENT_SPOOLING
 
         return Spool(EVENT_SPOOLING)

@@ -64,18 +64,24 @@ def excerpt_of(run: Run, most: int = 0, violations: Sequence[float] = (), faults
     needs_renewals = not EVENT_SPOOLING.select(run.events, ("Lease",))
 
     def messages_of_all_parts() -> Iterator[Message]:
-        until, length = run.meta.seconds, 0
+        until, length, closest_left_out = run.meta.seconds, 0, -math.inf
         for age, part in enumerate(filter(None, match_in_parts(run.records, JOURNAL_SPOOLING.block))):
             yield from part
             renewals.extend(m for m in (part if needs_renewals else ()) if m.kind in RENEWALS)
             period, until = (part[0].sent, until), part[0].sent
             closeness = -min(_distance(period, violations) / VIOLATIONS_FIRST, 1.0 + _distance(period, faults))
-            if most and (length + len(part) <= most or not kept or closeness >= kept[0].closeness):
+            # A small part far away may fit where a closer one did not, and would be drawn all by itself.
+            fits = length + len(part) <= most and closeness >= closest_left_out
+            if most and (fits or not kept or closeness >= kept[0].closeness):
                 packed = zlib.compress(marshal.dumps(list(map(tuple, part))), 1)
                 heapq.heappush(kept, _Part(closeness, age, period, sum(not m.copy for m in part), packed))
                 length = sum(each.length for each in kept)
                 while length > most and len(kept) > 1:
-                    length -= heapq.heappop(kept).length
+                    left_out = heapq.heappop(kept)
+                    length -= left_out.length
+                    closest_left_out = max(closest_left_out, left_out.closeness)
+            else:
+                closest_left_out = max(closest_left_out, closeness)
 
     counted = traffic(messages_of_all_parts(), run.operations)
     kept.sort(key=lambda part: part.age)

@@ -11,7 +11,7 @@ from functools import cache
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._base.spool import Spool
+from cluster._base.spool import IndexedTuple, Spool
 from cluster._entrances.ui.replay import history_of
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution import run_directory
@@ -76,7 +76,7 @@ def data_of(page):
 
 def test_the_run_and_its_verdict_are_the_same(both):
     (short, expected), (long, verdict) = both
-    assert (type(short.records), type(short.events)) == (tuple, tuple)
+    assert (type(short.records), type(short.events)) == (IndexedTuple, IndexedTuple)
     assert (type(long.records), type(long.events)) == (Spool, Spool)
     assert long == short
     assert verdict == expected
