@@ -91,7 +91,7 @@ class Router:
         """Of the newest known leader."""
         self._writes: dict[asyncio.Future[Any], tuple[Address, float]] = {}
         """Writes without an answer, oldest first: (receiver, when it was sent)."""
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer_set = False
         self._probing: asyncio.Task[None] | None = None
 
     async def status(self, member: Address, timeout: float) -> MemberStatus:
@@ -288,25 +288,25 @@ class Router:
         """One attempt. Without an answer, `_check_writes` looks for another leader, after which no answer can come."""
         body[0] = term = self._term if target == self._leader else 0
         waiter = self._rpc.call_batched(target, kind, body, within)
-        if self._timer is None:
+        if not self._timer_set:
             self._set_timer(WRITE_SUSPECT_AFTER_S)
         self._writes[waiter] = (target, self._loop.time())
         try:
             answer = await waiter
         finally:
             del self._writes[waiter]
-            if not self._writes and self._timer is not None:  # it would wake an idle process for nothing
-                self._timer.cancel()
-                self._timer = None
         self._observe_leader(target, term)
         return answer
 
     def _set_timer(self, wait: float) -> None:
         """There is one timer for all writes."""
-        self._timer = self._loop.call_later(wait, self._check_writes)
+        self._timer_set = True
+        self._loop.call_later(wait, self._check_writes)
 
     def _check_writes(self) -> None:
-        self._timer = None
+        self._timer_set = False
+        if not self._writes:
+            return
         _, sent = next(iter(self._writes.values()))  # the oldest
         wait = sent + WRITE_SUSPECT_AFTER_S - self._loop.time()
         if wait > 0:
@@ -333,7 +333,7 @@ class Router:
                     self._rpc.host.mark("write-abandoned")
                     waiter.set_exception(StatusError("Timeout", text, {"leader": leader}))
             await asyncio.sleep(PROBE / 2)
-        if self._writes and self._timer is None:
+        if self._writes and not self._timer_set:
             self._set_timer(WRITE_SUSPECT_AFTER_S)
 
     async def _try_status(self, name: Address) -> MemberStatus | None:
