@@ -272,7 +272,7 @@ class Host:
     """Returns whether a rule is in force that picks messages by their kind or number. A component may ask only in order
     to stop saving or bundling messages, so that the fault meets those that it is aimed at."""
     unpack_shared: Callable[[bytes], Any] | None = None
-    """In the simulator, this decodes the same bytes only once for all hosts. So its result must never be changed."""
+    """Decodes the same bytes only once for all simulated hosts, so its result must never be changed."""
 
 
 Component = Callable[[Host], Awaitable[None]]

@@ -135,7 +135,7 @@ class InformerSet:
         await self.run(but)
 
     async def run(self, but: Collection[Reflector] = ()) -> None:
-        """For ever; includes informers that are added later. The caller runs those in `but` itself."""
+        """Runs all informers for ever, also those that are added later. The caller runs those in `but` itself."""
         async with asyncio.TaskGroup() as group:
             self._group = group
             for informer in self._all():

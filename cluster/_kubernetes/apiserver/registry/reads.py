@@ -89,7 +89,7 @@ class WatchSink:
     user: str = ""
     changes_only: bool = False
     send_bookmark: Callable[[Events], None] | None = None
-    """It takes the place of `send` for periodic bookmarks."""
+    """Sends the periodic bookmarks. Without it, `send` does."""
 
     def watcher(
         self, kind: str, selection: Selection, end: Callable[[StatusError], None], codec: Codec
