@@ -8,10 +8,10 @@ from typing import Any
 
 from cluster._base.addresses import API_PORT
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin.boot import folders, proc_config
-from cluster._entrances.admin.certificates import ADMIN, PKI, make_identities
-from cluster._entrances.admin.subnets import free_subnet
 from cluster._kubernetes.topology import placements
+from cluster._library.lifecycle.boot import folders, proc_config
+from cluster._library.lifecycle.certificates import ADMIN, PKI, make_identities
+from cluster._library.spec.subnets import free_subnet
 from cluster._world.proc.launch import down, launch
 from cluster._world.proc.world import ProcWorld
 

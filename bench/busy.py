@@ -14,10 +14,10 @@ from contextlib import contextmanager
 
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
-from cluster._entrances.admin.session import Session
-from cluster._entrances.admin.why import evidence_in_folder
 from cluster._experiments.why.answer import Answer, Reaction
 from cluster._experiments.why.explainer import Explainer
+from cluster._library.connection.session import Session
+from cluster._library.explanation.why import evidence_in_folder
 
 MINUTES = 10.0
 LOOPS_PER_CORE = 8

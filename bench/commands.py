@@ -14,7 +14,7 @@ from pathlib import Path
 from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, row
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import session
+from cluster._library.connection import session
 
 _COMMANDS = ("get pods", "status", "isolate worker-0")
 _SCENARIO = "master-lost"

@@ -26,8 +26,8 @@ from cluster._base.addresses import machine_ip
 from cluster._base.errors import UsageError
 from cluster._containers.images.load import load
 from cluster._containers.images.registry import REGISTRY, Registry
-from cluster._entrances.admin.session import Session, folder
 from cluster._kubernetes.api import views
+from cluster._library.connection.session import Session, folder
 from cluster._world.interface import eventually
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns import support as private

@@ -13,9 +13,9 @@ import capstan
 from bench.boot import LAUNCH, memory
 from bench.rows import Options, Row, row
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.federation.worlds import Processes
-from cluster._entrances.admin.running_cluster import RunningCluster
 from cluster._kubernetes.api.meta import Object, condition
+from cluster._library.connection.running_cluster import RunningCluster
+from cluster._library.federation.worlds import Processes
 from cluster._world.proc.supervisor.os_process import descendants
 
 NAME = "bench-hub"

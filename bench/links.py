@@ -7,7 +7,7 @@ import time
 
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
-from cluster._entrances.admin.session import Session, folder
+from cluster._library.connection.session import Session, folder
 from cluster._world.faults import Partition
 from cluster._world.journal import DELIVER, read
 

@@ -23,7 +23,6 @@ from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, against, row
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.session import Session
 from cluster._experiments.checkers.failover_timeline import FailoverTimeline, last_renewal
 from cluster._experiments.report.failover_clocks import compare_to_prediction
 from cluster._kubernetes.api import meta, views
@@ -31,6 +30,7 @@ from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
 from cluster._kubernetes.client.reflector import PROMPT
+from cluster._library.connection.session import Session
 
 SMALL, SMALL_PODS = "3x3", 300
 """The cluster of a plain `up`, but for its simulated containers; only its pods are measured."""

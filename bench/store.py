@@ -28,7 +28,7 @@ from cluster._base.config import REPAIRED_RAFTOS
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.libraries import install_command
 from cluster._base.state_folder import BENCH_STORE, make_output_folder
-from cluster._entrances.admin.session import STATE
+from cluster._library.connection.session import STATE
 from store.engines import published
 
 CLIENTS = (1, 16, 64, 256)

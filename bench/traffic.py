@@ -30,8 +30,8 @@ from bench.rows import Options, Row, against, missing, number, row
 from bench.traffic_load import MESSAGE, PORT
 from cluster._base.addresses import machine_ip
 from cluster._base.quantiles import quantile
-from cluster._entrances.admin.session import Session, folder
 from cluster._kubernetes.api import views
+from cluster._library.connection.session import Session, folder
 from cluster._world.faults import Partition, to_data
 from cluster._world.interface import eventually
 from cluster._world.proc.layout import Layout

@@ -19,8 +19,8 @@ from statistics import median
 from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, row
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.session import Session, folder
 from cluster._kubernetes.api import views
+from cluster._library.connection.session import Session, folder
 from cluster._world.interface import eventually
 from cluster._world.proc.volumes.servers import unavailable
 

@@ -14,9 +14,9 @@ from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.session import Session
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.session import Session
 
 SET_PODS = 100
 JOB_PODS = 500

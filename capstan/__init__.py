@@ -16,16 +16,16 @@ from capstan._exports import load as _load
 
 if TYPE_CHECKING:
     from cluster._base.errors import StatusError, UsageError
-    from cluster._entrances.admin.blocking import Cluster, Fault
-    from cluster._entrances.admin.exposed_ports import ExposedPort
-    from cluster._entrances.admin.federation.blocking import Federation
-    from cluster._entrances.admin.federation.handle import AsyncFederation
-    from cluster._entrances.admin.federation.status import MemberStatus
-    from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
-    from cluster._entrances.admin.results import FaultInForce, Result, Status
-    from cluster._entrances.admin.runs import load, run
-    from cluster._entrances.admin.sweeps import Sweep, sweep
-    from cluster._entrances.admin.why import Answer
+    from cluster._entrances.python.blocking import Cluster, Fault
+    from cluster._entrances.python.federation_blocking import Federation
+    from cluster._entrances.python.federation_handle import AsyncFederation
+    from cluster._entrances.python.handle import AsyncCluster, AsyncFault
+    from cluster._library.connection.exposed_ports import ExposedPort
+    from cluster._library.experiments.results import FaultInForce, Result, Status
+    from cluster._library.experiments.runs import load, run
+    from cluster._library.experiments.sweeps import Sweep, sweep
+    from cluster._library.explanation.why import Answer
+    from cluster._library.federation.status import MemberStatus
     from cluster._own_hosts.face import Cause, Host, Message
     from cluster._own_hosts.store import StoreEntry
     from cluster._survive.command.answer import Survival

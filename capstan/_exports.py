@@ -8,30 +8,30 @@ import sys
 from pathlib import Path
 
 PLACES = {
-    "Answer": "cluster._entrances.admin.why",
-    "AsyncCluster": "cluster._entrances.admin.handle",
-    "AsyncFault": "cluster._entrances.admin.handle",
-    "AsyncFederation": "cluster._entrances.admin.federation.handle",
+    "Answer": "cluster._library.explanation.why",
+    "AsyncCluster": "cluster._entrances.python.handle",
+    "AsyncFault": "cluster._entrances.python.handle",
+    "AsyncFederation": "cluster._entrances.python.federation_handle",
     "Cause": "cluster._own_hosts.face",
-    "Cluster": "cluster._entrances.admin.blocking",
-    "ExposedPort": "cluster._entrances.admin.exposed_ports",
-    "Fault": "cluster._entrances.admin.blocking",
-    "FaultInForce": "cluster._entrances.admin.results",
-    "Federation": "cluster._entrances.admin.federation.blocking",
+    "Cluster": "cluster._entrances.python.blocking",
+    "ExposedPort": "cluster._library.connection.exposed_ports",
+    "Fault": "cluster._entrances.python.blocking",
+    "FaultInForce": "cluster._library.experiments.results",
+    "Federation": "cluster._entrances.python.federation_blocking",
     "Host": "cluster._own_hosts.face",
-    "MemberStatus": "cluster._entrances.admin.federation.status",
+    "MemberStatus": "cluster._library.federation.status",
     "Message": "cluster._own_hosts.face",
-    "Result": "cluster._entrances.admin.results",
-    "Status": "cluster._entrances.admin.results",
+    "Result": "cluster._library.experiments.results",
+    "Status": "cluster._library.experiments.results",
     "StatusError": "cluster._base.errors",
     "StoreEntry": "cluster._own_hosts.store",
     "Survival": "cluster._survive.command.answer",
-    "Sweep": "cluster._entrances.admin.sweeps",
+    "Sweep": "cluster._library.experiments.sweeps",
     "UsageError": "cluster._base.errors",
-    "load": "cluster._entrances.admin.runs",
-    "run": "cluster._entrances.admin.runs",
+    "load": "cluster._library.experiments.runs",
+    "run": "cluster._library.experiments.runs",
     "survive": "cluster._survive.command.request",
-    "sweep": "cluster._entrances.admin.sweeps",
+    "sweep": "cluster._library.experiments.sweeps",
 }
 OURS = ("cluster", "store", "nodes")
 
@@ -45,7 +45,7 @@ def load(name: str) -> object:
     check_names()
     if PLACES[name] in sys.modules:
         return getattr(importlib.import_module(PLACES[name]), name)
-    from cluster._entrances.admin.long_lived import long_lived
+    from cluster._library.lifecycle.long_lived import long_lived
 
     with long_lived():
         return getattr(importlib.import_module(PLACES[name]), name)

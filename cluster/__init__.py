@@ -8,9 +8,10 @@ The code lies in private wings, and each wing's `__init__.py` has a map of it:
     _own_hosts      hosts that run a function of the user's, and `capstan.Host`
     _containers     images, and what a simulated container does
     _experiments    scenarios, their runs, checks and reports, and the search for violations
+    _library        starts, reaches and breaks a cluster, for all entrances and for `survive`
     _survive        what takes an application down, and the patches that mend it
     _course         the labs' grader, and nodes in any language
-    _entrances      the library behind `capstan`, the command line, the live page and the gym
+    _entrances      the command line, the Python API, the live page and the gym
     _legacy         the paths and names of earlier releases
 
 Below a wing, files and names are plain, and an underscore means private to a module or a class. New code goes into a

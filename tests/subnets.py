@@ -12,7 +12,7 @@ from cluster._base.addresses import machine_ip
 from cluster._kubernetes.topology import PORTS
 
 NUMBERS = (*range(1, 20), *range(220, 255))
-"""Clusters that choose their subnet by themselves take others: `cluster._entrances.admin.subnets.free_subnet`."""
+"""Clusters that choose their subnet by themselves take others: `cluster._library.spec.subnets.free_subnet`."""
 
 
 def _claim() -> tuple[int, IO[str]]:

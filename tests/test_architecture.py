@@ -22,6 +22,7 @@ BRANCHES = {
 
 WINGS = (
     *(f"cluster._{name}" for name in "base world kubernetes containers experiments survive course entrances".split()),
+    "cluster._library",
     "cluster._own_hosts",
     "cluster._legacy",
     "store._raftos",
@@ -120,7 +121,7 @@ LIBRARY = (
     "cluster._base.units",
     *REACH,
 )
-"""What lies below `admin`, and so below every entrance: the command line, the page, the gym and the fixture."""
+"""What lies below `cluster._library`, and so below every entrance."""
 
 STAGES = ("application", "sources", "trials", "causes", "patches", "report", "command")
 """The stages of `survive`. Each may import those before it."""
@@ -136,8 +137,8 @@ REPORT_VALUES = tuple(
     f"cluster._survive.report.{name}" for name in ("entrances", "harm_text", "model", "provenance", "ranking", "result")
 )
 TRIAL_SHELLS = ("answer_folder", "cache", "job", "pool_executor", "serialization", "simulated_job")
-READS_MANIFESTS = ("cluster._entrances.admin.objects",)
-RUNS_CLUSTERS = ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY)
+READS_MANIFESTS = ("cluster._library.objects",)
+RUNS_CLUSTERS = ("cluster._library", "cluster._experiments.campaign", *LIBRARY)
 
 
 def up_to(stage):
@@ -410,15 +411,15 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._base.units",
         *TALK,
     ),
-    "cluster._entrances.admin": (
+    "cluster._library": (
         "cluster._own_hosts",
         "cluster._kubernetes.apiserver.audit.policy",
         "cluster._course.labs.hosts.folders",
         *LIBRARY,
     ),
-    "cluster._entrances.admin.real_hunt": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
-    "cluster._entrances.admin.sweeps": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
-    "cluster._entrances.admin.handle": ("cluster._entrances.admin", "cluster._survive", *LIBRARY),
+    "cluster._library.real_hunt": ("cluster._library", "cluster._experiments.campaign", *LIBRARY),
+    "cluster._library.experiments.sweeps": ("cluster._library", "cluster._experiments.campaign", *LIBRARY),
+    "cluster._entrances.python": ("cluster._library", "cluster._survive", *LIBRARY),
     "cluster._survive.phrases": (),
     "cluster._survive.refusals": SURVIVE_VALUES,
     "cluster._survive.application": (*SURVIVE_VALUES, "cluster._containers.images.entry_point"),
@@ -434,20 +435,28 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._survive.report.formats": (*up_to("patches"), *REPORT_VALUES),
     "cluster._survive.command": (*up_to("report"), *RUNS_CLUSTERS),
     "cluster._entrances.testing": (
-        "cluster._entrances.admin",
+        "cluster._entrances.python",
+        "cluster._library",
         "cluster._kubernetes.apiserver.registry.reads.INITIAL_END",
         "cluster._kubernetes.apiserver.rest.serialization.protobuf",
         "cluster.testing",
         *LIBRARY,
     ),
-    "cluster.testing": ("cluster._entrances.admin", "cluster._entrances.testing", *LIBRARY),
+    "cluster.testing": ("cluster._library", "cluster._entrances.python", "cluster._entrances.testing", *LIBRARY),
     "cluster.testing.plugin": ("capstan._pytest_plugin",),
-    "capstan": ("cluster._entrances.admin", "cluster._own_hosts", "cluster._survive", "cluster.testing", *LIBRARY),
+    "capstan": (
+        "cluster._library",
+        "cluster._entrances.python",
+        "cluster._own_hosts",
+        "cluster._survive",
+        "cluster.testing",
+        *LIBRARY,
+    ),
     "cluster._legacy": (),
     "cluster._legacy.adapters": ("cluster", "store", "nodes", "bench", *APART),
     "cluster._entrances.gym": (
         "store.client",
-        "cluster._entrances.admin",
+        "cluster._library",
         "cluster._base.durable",
         "cluster._experiments.scenario",
         "cluster._base.documents",
@@ -483,7 +492,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *REACH,
     ),
     "cluster._entrances.cli": ("store", "cluster", "bench", "capstan", *APART),
-    "cluster._entrances.ui": ("cluster._entrances.admin", "cluster._entrances.gym", "cluster._survive", *LIBRARY),
+    "cluster._entrances.ui": ("cluster._library", "cluster._entrances.gym", "cluster._survive", *LIBRARY),
     "store": TALK,
     "nodes._kubelet": ("nodes._network", "nodes._runtime", "cluster._containers.simulated", *REACH),
     "nodes._kubelet.https": (
@@ -542,7 +551,7 @@ REAL = (
 REAL_BY_NATURE = (
     "cluster/_world/proc/",
     "capstan/",
-    "cluster/_entrances/admin/",
+    "cluster/_library/",
     "cluster/_survive/command/",
     "cluster/_survive/sources/",
     *(f"cluster/_survive/trials/{name}.py" for name in TRIAL_SHELLS if name != "serialization"),
@@ -647,6 +656,7 @@ SHELLS_BY_FOLDER = {
     "lock objects runner watch",
     "cluster/_experiments/failures": "trial",
     "cluster/_entrances/gym": "health",
+    "cluster/_entrances/python": "handle federation_handle",
     "cluster/_course/labs/hosts": "lease seam",
     "cluster/_kubernetes/scheduler": "binding component volume_binding",
     "cluster/_entrances/ui": "requests connection link_messages operations strikes watches",
@@ -689,8 +699,8 @@ PROGRAMS = (
     "nodes/_runtime/programs/",
 )
 """These run as processes of their own or in pods, so their output and their exit status are their own too."""
-PARSE_OPTIONS = ("cluster/_entrances/admin/options.py", "cluster/_entrances/admin/option_names.py")
-PRINTS_NOTICES = "cluster/_entrances/admin/notices.py"
+PARSE_OPTIONS = ("cluster/_library/spec/options.py", "cluster/_library/spec/option_names.py")
+PRINTS_NOTICES = "cluster/_library/notices.py"
 """The fixture takes the words of `up`, and the Python API warns on standard error."""
 TERMINAL = ("click", "sys.exit", "sys.stdout", "sys.stderr", "sys.__stdout__", "sys.__stderr__")
 REAL_PROCESSES = ("proc", "kubectl", "clients", "differential", "fidelity", "newer")
@@ -853,6 +863,23 @@ def in_circles(modules):
         edges = {name: (used - circle) | {whole} if used & circle else used for name, used in edges.items()}
 
 
+def wings_in_circles(modules):
+    """Some wings that import themselves by way of others. Only `_legacy` may, since every old path leads through it."""
+    edges = {wing: set() for wing in WINGS if wing != "cluster._legacy"}
+    for module in modules:
+        if (own := wing_of(module.name)) in edges:
+            edges[own] |= {wing_of(name) for name, _ in module.imports} & edges.keys() - {own}
+    try:
+        TopologicalSorter(edges).prepare()
+    except CycleError as error:
+        return set(error.args[1])
+    return set()
+
+
+def wing_of(name):
+    return ".".join(name.split(".")[:2])
+
+
 def misplaced(paths):
     """The files with an underscore below the top, and those that lie outside the wings without being promised."""
     wrong = []
@@ -934,6 +961,13 @@ def test_modules_do_not_import_each_other_in_a_circle(modules):
     assert in_circles([*modules, late]) - IN_CIRCLES == {"cluster._base.errors", "cluster._base.units"}
 
 
+def test_wings_do_not_import_each_other(modules):
+    others = [module for module in modules if not module.name.startswith("nodes._kubelet")]
+    assert wings_in_circles(others) == set()
+    late = planted("cluster/_library/notices.py", "def late():\n    from cluster._survive.phrases import x")
+    assert wings_in_circles([*others, late]) == {"cluster._library", "cluster._survive"}
+
+
 def test_only_the_launcher_imports_the_command_line(modules):
     wrong = [use for module in modules + read("bench") for use in cli_imports(module)]
     assert not wrong, "\n".join(wrong)
@@ -981,9 +1015,9 @@ def test_a_planted_import_of_the_command_line_is_found(where, line):
         ("cluster/_survive/causes/diagnosis.py", "from cluster._experiments import campaign"),
         ("cluster/_survive/report/formats/page.py", "from cluster._survive.report import sentences"),
         ("cluster/_survive/report/sentences/verdict.py", "from cluster._survive.report import formats"),
-        ("cluster/_survive/report/gate.py", "from cluster._entrances import admin"),
+        ("cluster/_survive/report/gate.py", "from cluster._library import connection"),
         ("cluster/_experiments/execution/nemesis/ambush/__init__.py", "from cluster._survive import trials"),
-        ("cluster/_entrances/admin/runs.py", "from cluster._survive import trials"),
+        ("cluster/_library/experiments/runs.py", "from cluster._survive import trials"),
     ],
 )
 def test_a_planted_import_of_a_higher_layer_is_found(where, line):
@@ -1022,7 +1056,7 @@ def test_every_exception_to_purity_is_needed(modules):
     assert stale(SHELLS, effects, modules) == []
     assert [shell for shell in SHELLS if shell.startswith(REAL_BY_NATURE)] == []
     # These two start and stop real clusters, even if they leave every call of the system to lower layers.
-    assert set(stale(REAL_BY_NATURE, real_uses, modules)) <= {"capstan/", "cluster/_entrances/admin/"}
+    assert set(stale(REAL_BY_NATURE, real_uses, modules)) <= {"capstan/", "cluster/_library/"}
     assert stale(("store/raft/log.py", "gone.py"), effects, modules) == ["store/raft/log.py", "gone.py"]
 
 
@@ -1144,7 +1178,7 @@ def compared_actions(module):
 
 def test_no_code_knows_a_fault_by_its_name(modules):
     excused = (*KNOW_ACTIONS, *WRITE_ENTRIES, *OTHER_ACTIONS)
-    judged = [m for m in modules if within(m.name, WINGS[4:8]) and not within(m.name, excused)]
+    judged = [m for m in modules if within(m.name, WINGS[4:9]) and not within(m.name, excused)]
     assert [f"{m.where}:{line}" for m in judged if "action" in m.text for line in compared_actions(m)] == []
 
 

@@ -10,9 +10,9 @@ from pathlib import Path
 import click
 import pytest
 
-from cluster._entrances.admin.option_names import shown_names
 from cluster._entrances.cli.main import cli, main
 from cluster._entrances.cli.reference import page
+from cluster._library.spec.option_names import shown_names
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"

@@ -68,7 +68,11 @@ def test_every_command_and_option_of_an_earlier_release(release):
         ("cluster.api.core.kinds", "cluster._kubernetes.api.core.kinds"),
         ("cluster.controllers.manager", "cluster._kubernetes.controllers.manager"),
         ("cluster.experiments.runner", "cluster._experiments.execution.runner"),
-        ("cluster._admin.results", "cluster._entrances.admin.results"),
+        ("cluster._admin.results", "cluster._library.experiments.results"),
+        ("cluster._entrances.admin.results", "cluster._library.experiments.results"),
+        ("cluster._entrances.admin.healer", "cluster._library.injection.healer"),
+        ("cluster._entrances.admin.doctor.finding", "cluster._library.doctor.finding"),
+        ("cluster._entrances.admin.federation.handle", "cluster._entrances.python.federation_handle"),
         ("nodes.dns.records", "nodes._addons.dns.records"),
     ],
 )

@@ -15,12 +15,13 @@ from cluster._base.formats import check_format
 from cluster._course.labs import handout
 from cluster._course.labs.definition import load_lab, shipped_lab
 from cluster._course.labs.submission import read_submission
-from cluster._entrances.admin import backup, boot
-from cluster._entrances.admin.doctor.examine import examine
-from cluster._entrances.admin.session import load_spec, save_spec
 from cluster._entrances.gym import state as gym
 from cluster._entrances.gym.round import Round
 from cluster._experiments.execution.crash_states import bundle
+from cluster._library.connection.session import load_spec, save_spec
+from cluster._library.doctor.examine import examine
+from cluster._library.lifecycle import boot
+from cluster._library.storage import backup
 from cluster._world.proc.layout import Layout
 from nodes._runtime.programs.look_alike import StartError
 from nodes._runtime.programs.redis_file import NAME, KeyFile
@@ -44,7 +45,7 @@ MODULES = {
     "verdict": "cluster._experiments.report.verdict",
     "answer of survive": "cluster._survive.report.result",
     "`survive.yaml`": "cluster._survive.command.settings",
-    "hunt on real containers": "cluster._entrances.admin.real_hunt.folder",
+    "hunt on real containers": "cluster._library.real_hunt.folder",
     "bundle of a crash state": "cluster._experiments.execution.crash_states.bundle",
     "history in JSON lines": "cluster._experiments.history.record",
     "history in msgpack": "cluster._experiments.history.msgpack_format",

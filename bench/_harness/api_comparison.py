@@ -26,8 +26,8 @@ from bench.processes import cpu
 from bench.rows import Row, against, missing
 from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import session
-from cluster._entrances.admin.certificates import ADMIN, PKI
+from cluster._library.connection import session
+from cluster._library.lifecycle.certificates import ADMIN, PKI
 
 LIGHT, GO, COMPONENT = CLIENTS = ("light", "go", "component")
 """The clients: one that costs as little as possible, Go's with HTTP/1.1, and Go's as Kubernetes' programs set it up."""

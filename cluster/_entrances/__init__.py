@@ -1,7 +1,7 @@
-"""The ways in. Each of them reaches a running cluster through `admin`.
+"""The ways in. Each of them reaches a running cluster through `cluster._library`.
 
-admin       the library: a running cluster as one object, with its boot, backups and doctor; `capstan` exports it
 cli         the command line, which alone prints and chooses exit statuses
+python      the classes that `capstan` exports
 ui          the live page
 gym         incidents to practise on
 testing     resets the cluster of the pytest fixture, and checks operators on stale caches

@@ -20,8 +20,30 @@ _PUBLIC = {
     "nodes.dns": "nodes._addons.dns",
     "nodes.ingress": "nodes._addons.ingress",
 }
-_PLACES = _PUBLIC | {"cluster._admin": "cluster._entrances.admin"}
-"""The classes of `capstan` were defined in `cluster._admin`, so users' pickles have that name in them."""
+_LIBRARY_WAS = ("cluster._admin", "cluster._entrances.admin")
+"""The classes of `capstan` were defined there, so users' pickles have these names in them. A cluster that an earlier
+release has started also runs programs by them."""
+_LIBRARY_PARTS = {
+    "spec": "added audit_policy etcd option_names options packs replacements runtime_choice scheduler_config "
+    "simulated_spec store_options subnets timer_options",
+    "lifecycle": "addons boot certificates compiling keeper long_lived startup subfolders whereabouts",
+    "connection": "changes component_logs context exposed_ports loops policies running_cluster session store_clients "
+    "waiting",
+    "injection": "custody fault_list faults healer strike",
+    "storage": "backup backup_setup disks stored_objects",
+    "experiments": "bundles pod_network_choice repetition requirements results run_folders runs scenario_names sweeps "
+    "tables",
+    "explanation": "evidence objects_on_disk why",
+}
+_LIBRARY = {
+    **{
+        f".{name}": f"cluster._library.{part}.{name}"
+        for part, names in _LIBRARY_PARTS.items()
+        for name in names.split()
+    },
+    **{f".{name}": f"cluster._entrances.python.{name}" for name in ("handle", "blocking")},
+    **{f".federation.{name}": f"cluster._entrances.python.federation_{name}" for name in ("handle", "blocking")},
+}
 _ORIGINS = {new: old for old, new in _PUBLIC.items()}
 
 STAYING = frozenset(
@@ -42,11 +64,20 @@ STAYING = frozenset(
 
 def today(path: str) -> str:
     """Returns the path in a wing for the path of an earlier release, and any other path as it is."""
+    for library in _LIBRARY_WAS:
+        if path == library or path.startswith(f"{library}."):
+            below = _plain(path.removeprefix(library).split("."))
+            return _LIBRARY.get(below, f"cluster._library{below}")
     parts = path.split(".")
-    place = _PLACES.get(".".join(parts[:2]))
+    place = _PUBLIC.get(".".join(parts[:2]))
     if place is None or path in STAYING:
         return path
-    return ".".join([place, *(part if part.startswith("__") else part.removeprefix("_") for part in parts[2:])])
+    return _plain([place, *parts[2:]])
+
+
+def _plain(parts: list[str]) -> str:
+    """Joins the parts of a path. Below a wing, files have no underscore."""
+    return ".".join(part if part.startswith("__") else part.removeprefix("_") for part in parts)
 
 
 def earlier(path: str) -> str:

@@ -10,17 +10,18 @@ from typing import Any, Self
 
 from cluster._base.address_plan import PRIVATE
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import blocking, options
-from cluster._entrances.admin.handle import AsyncCluster
-from cluster._entrances.admin.keeper import Keeper
-from cluster._entrances.admin.loops import ThreadLoop
-from cluster._entrances.admin.objects.access import Given
-from cluster._entrances.admin.running_cluster import TIMEOUT, RunningCluster, plan_boot
-from cluster._entrances.admin.session import folder
+from cluster._entrances.python import blocking
+from cluster._entrances.python.handle import AsyncCluster
 from cluster._entrances.testing.baseline import Baseline
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.loops import ThreadLoop
+from cluster._library.connection.running_cluster import TIMEOUT, RunningCluster, plan_boot
+from cluster._library.connection.session import folder
+from cluster._library.lifecycle.keeper import Keeper
+from cluster._library.objects.access import Given
+from cluster._library.spec import options
 from cluster._world.proc.world import ProcWorld
 
 CAPSTAN = (sys.executable, str(Path(__file__).resolve().parents[2] / "launch.py"))

@@ -7,14 +7,14 @@ import pytest
 
 import capstan
 from cluster._base.config import ClusterSpec, FederationMembers, Member
-from cluster._entrances.admin import boot
-from cluster._entrances.admin.backup import _spec_for
-from cluster._entrances.admin.doctor.running import stopped_hosts
-from cluster._entrances.admin.federation import processes, request
-from cluster._entrances.admin.federation.status import describe
-from cluster._entrances.admin.loops import VirtualLoop
-from cluster._entrances.admin.session import folder, load_members, load_spec, save_spec, suggest
 from cluster._entrances.cli.main import main
+from cluster._library.connection.loops import VirtualLoop
+from cluster._library.connection.session import folder, load_members, load_spec, save_spec, suggest
+from cluster._library.doctor.running import stopped_hosts
+from cluster._library.federation import processes, request
+from cluster._library.federation.status import describe
+from cluster._library.lifecycle import boot
+from cluster._library.storage.backup import _spec_for
 from cluster._world.faults import Delay, Partition
 from cluster._world.interface import HostStatus
 from cluster._world.proc.launch import down

@@ -15,13 +15,13 @@ from unittest import mock
 from cluster._base.config import PROFILES
 from cluster._containers.images.load import load
 from cluster._containers.images.registry import REGISTRY, Registry
-from cluster._entrances.admin import runs
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.run_log import ignore_progress
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import reader
 from cluster._kubernetes.api.meta import deep_copy
+from cluster._library.experiments import runs
 from cluster._survive.application.options import Options
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes.exploration import Explorer

@@ -251,7 +251,7 @@ def test_an_edit_of_the_source_counts_at_once_and_the_server_ends_with_its_clust
     copy, work = tmp_path / "copy", tmp_path / "work"
     for package in ("cluster", "nodes", "store"):
         shutil.copytree(Path(LAUNCH).with_name(package), copy / package, ignore=shutil.ignore_patterns("lib"))
-    launch, source = shutil.copy(LAUNCH, copy), copy / "cluster/_entrances/admin/option_names.py"
+    launch, source = shutil.copy(LAUNCH, copy), copy / "cluster/_library/spec/option_names.py"
     work.mkdir()
     with free_subnet() as subnet, running(work, "--runtime", "simulated", "--subnet", subnet) as shell:
         assert "Name of the cluster" in call(shell, "status", "--help", launch=launch)[1]

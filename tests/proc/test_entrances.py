@@ -9,7 +9,6 @@ import pytest
 
 import capstan
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.session import load_spec
 from cluster._entrances.gym import state as gym
 from cluster._entrances.ui.clicks import OFFERED
 from cluster._entrances.ui.live import Live
@@ -17,6 +16,7 @@ from cluster._experiments.execution.injector import Injector, undo
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.topology import members, workers
+from cluster._library.connection.session import load_spec
 from cluster.testing.cluster import Cluster
 from tests.proc.harness import PATIENCE, Shell, until
 from tests.subnets import SUBNET

@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from cluster._entrances.admin import run_folders
-from cluster._entrances.admin.component_logs import ComponentLog
+from cluster._library.connection.component_logs import ComponentLog
+from cluster._library.experiments import run_folders
 from cluster._world.proc import journal
 from cluster._world.proc.boots import BootCounter
 from cluster._world.proc.layout import Layout

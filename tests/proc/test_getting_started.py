@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.admin.session import Session
+from cluster._library.connection.session import Session
 from cluster._world.proc.launch import down
 from tests.proc.harness import PATIENCE, running, until
 from tests.proc.transcripts import Step, clone_in, steps_of

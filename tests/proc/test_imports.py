@@ -9,7 +9,7 @@ FOR_PROCESSES = (
     *("zmq", "uvloop", "aiohttp", "resource", "cryptography", "jwt"),
     *(f"cluster._world.proc.{name}" for name in ("launch", "world", "transport", "supervisor", "sandbox", "volumes")),
     *(f"nodes._runtime.{name}" for name in ("forked", "process", "container_runtime", "programs")),
-    "cluster._entrances.admin.boot",
+    "cluster._library.lifecycle.boot",
     "cluster._kubernetes.apiserver.rest.server",
 )
 FOR_LATER = (

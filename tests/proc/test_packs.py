@@ -10,8 +10,8 @@ import pytest
 
 from bench.scale import deployment
 from cluster._base.errors import StatusError
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli.main import main
+from cluster._library.connection.session import Session
 from cluster._world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, KillAfter, Loss, Partition, Reorder
 from cluster._world.interface import Spec, eventually
 from cluster._world.proc.journal import read_one

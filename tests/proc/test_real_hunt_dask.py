@@ -14,15 +14,15 @@ from cluster._base.errors import UsageError
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import Registry
 from cluster._containers.images.tree_copy import batches
-from cluster._entrances.admin.real_hunt import job, on_dask, supplies, workspace
-from cluster._entrances.admin.real_hunt.on_dask import DaskRuns
-from cluster._entrances.admin.real_hunt.remote_job import STORE, check_client, relocated
-from cluster._entrances.admin.real_hunt.workspace import WorkerLost, Workspace
-from cluster._entrances.admin.runs import load_run
 from cluster._entrances.cli.image import local_registry
 from cluster._experiments.campaign.job import Task
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import OwnClient
+from cluster._library.experiments.runs import load_run
+from cluster._library.real_hunt import job, on_dask, supplies, workspace
+from cluster._library.real_hunt.on_dask import DaskRuns
+from cluster._library.real_hunt.remote_job import STORE, check_client, relocated
+from cluster._library.real_hunt.workspace import WorkerLost, Workspace
 from cluster._world.proc.process_table import root_processes
 from tests.cluster.containers.images.test_load import tree
 from tests.cluster.containers.images.test_transfer import load_app

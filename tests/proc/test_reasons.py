@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from cluster._entrances.admin.evidence import evidence_of_cluster
+from cluster._library.explanation.evidence import evidence_of_cluster
 from cluster._world.journal import frame
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import ReasonFile, read_latest

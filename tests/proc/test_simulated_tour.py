@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.cli import tour
 from cluster._entrances.cli.main import main
 from cluster._entrances.cli.tour_parts import shop, steps
+from cluster._entrances.python.handle import AsyncCluster
 from tests.proc.test_without_linux import SITE
 
 pytestmark = pytest.mark.proc

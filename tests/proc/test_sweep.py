@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 import capstan
-from cluster._entrances.admin.sweeps import NOT_RUN, SweepDriver
 from cluster._entrances.cli.main import main
+from cluster._library.experiments.sweeps import NOT_RUN, SweepDriver
 
 pytestmark = pytest.mark.proc
 

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.runs import world_for
 from cluster._experiments.checkers.object_checks import journal_events
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.cluster_setup import check_supported
@@ -20,6 +19,7 @@ from cluster._experiments.scenario.reader import read
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.loading import evidence_of_run
 from cluster._experiments.why.suggestions import suggestions
+from cluster._library.experiments.runs import world_for
 from nodes._kubelet.context import KubeletContext
 from tests.scenarios.test_shipped_scenarios import load, play
 

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.runs import warn_if_secret
 from cluster._entrances.cli.campaign_progress import ProgressPrinter
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
@@ -21,6 +20,7 @@ from cluster._experiments.campaign.seeds import parse
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.hunt.realizing import for_seed, validate
 from cluster._experiments.scenario.model import Scenario
+from cluster._library.experiments.runs import warn_if_secret
 from cluster._world.sim.schedule import parse_schedule
 
 

@@ -22,10 +22,6 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._base.state_folder import CAP, make_output_folder
-from cluster._entrances.admin.boot import temporary_processes
-from cluster._entrances.admin.option_names import cluster_option
-from cluster._entrances.admin.session import CLIENT_MACHINE, STATE, Session, folder, load_spec
-from cluster._entrances.admin.subnets import free_subnet
 from cluster._entrances.cli import output as out
 from cluster._experiments.campaign.seeds import parse as parse_seeds
 from cluster._experiments.checkers.numbers import counted
@@ -46,6 +42,10 @@ from cluster._experiments.report.cap.text import (
     outcome_lines,
 )
 from cluster._kubernetes.topology import ENGINE_MODULES, members, store_machines
+from cluster._library.connection.session import CLIENT_MACHINE, STATE, Session, folder, load_spec
+from cluster._library.lifecycle.boot import temporary_processes
+from cluster._library.spec.option_names import cluster_option
+from cluster._library.spec.subnets import free_subnet
 from cluster._world.interface import World
 from cluster._world.proc.launch import down
 from cluster._world.proc.supervisor.os_process import is_alive

@@ -7,12 +7,12 @@ from itertools import product
 from pathlib import Path
 
 from cluster._base.state_folder import make_output_folder
-from cluster._entrances.admin.sweeps import NOT_RUN, check_size
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._entrances.cli.sweep import finish, with_progress
 from cluster._experiments.report.cap.measures import as_sweep_run
 from cluster._experiments.report.cap.report import CapReport
 from cluster._experiments.report.sweep.data import Axis, SweepData, SweepRun
+from cluster._library.experiments.sweeps import NOT_RUN, check_size
 
 TITLE = "CAP: one of three members is cut off"
 

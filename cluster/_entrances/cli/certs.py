@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.certificates import DAYS, PKI, certificate_requests, write_kubeconfig
-from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.options import LIFETIME
-from cluster._entrances.admin.session import folder, load_spec
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
+from cluster._library.connection.session import folder, load_spec
+from cluster._library.lifecycle.certificates import DAYS, PKI, certificate_requests, write_kubeconfig
+from cluster._library.spec.option_names import renamed
+from cluster._library.spec.options import LIFETIME
 
 if TYPE_CHECKING:
     from cluster._kubernetes.pki.certificate_store import CertificateStore

@@ -15,7 +15,6 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.program import command_line
-from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.progress import progress
 from cluster._experiments.checkers.checker import CheckResult, Verdict
@@ -39,6 +38,7 @@ from cluster._experiments.report.verdict import (
     tag,
     to_data,
 )
+from cluster._library.spec.option_names import renamed
 
 DATATYPES = {**{name: name for name in KINDS_OF if name != "lock"}, "kafka": "log"}
 """The models that are a data type, each with the name of that type and of its check."""

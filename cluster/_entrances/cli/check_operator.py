@@ -16,10 +16,6 @@ from cluster._base.printable import printable
 from cluster._base.state_folder import IMAGES, RUNS, guard
 from cluster._base.state_search import find_images
 from cluster._base.units import parse_duration
-from cluster._entrances.admin.objects.access import read_objects
-from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.run_folders import new_folder
-from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.check import WORDS, describe
 from cluster._entrances.testing.stale_cache.check import ALL_FAULTS, DEFAULTS, check_operator, validate_faults
@@ -28,6 +24,10 @@ from cluster._entrances.testing.stale_cache.steps import read_steps
 from cluster._entrances.testing.stale_cache.trial import Options
 from cluster._experiments.checkers.checker import CheckResult
 from cluster._experiments.report.verdict import to_data
+from cluster._library.connection.session import STATE
+from cluster._library.experiments.run_folders import new_folder
+from cluster._library.objects.access import read_objects
+from cluster._library.spec.option_names import renamed
 from cluster.testing.cluster import Cluster
 
 

@@ -11,10 +11,10 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command, command_line
 from cluster._base.state_search import STATE, visible_clusters
-from cluster._entrances.admin.session import load_spec
-from cluster._entrances.admin.whereabouts import remembered, running_clusters
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.numbers import counted
+from cluster._library.connection.session import load_spec
+from cluster._library.lifecycle.whereabouts import remembered, running_clusters
 from cluster._world.proc.layout import Layout
 
 

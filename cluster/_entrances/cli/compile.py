@@ -7,7 +7,7 @@ import os
 import click
 
 from cluster._base import compiled
-from cluster._entrances.admin.compiling import compile_cores
+from cluster._library.lifecycle.compiling import compile_cores
 
 
 @click.command("compile")

@@ -9,9 +9,9 @@ from collections import deque
 from collections.abc import Mapping
 from typing import Any
 
-from cluster._entrances.admin.component_logs import ComponentLog
-from cluster._entrances.admin.messages.gym_rules import refuse_supervisor_in_gym
-from cluster._entrances.admin.session import folder
+from cluster._library.connection.component_logs import ComponentLog
+from cluster._library.connection.session import folder
+from cluster._library.messages.gym_rules import refuse_supervisor_in_gym
 from cluster._world.proc.layout import Layout
 
 POLL = 0.2

@@ -16,8 +16,6 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._containers.images.builder import parse_port
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference
-from cluster._entrances.admin.objects.pods import kubelet_of
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.image import local_registry, parse_pairs
 from cluster._entrances.cli.kubectl.pods import exec_command, logs_command
@@ -25,6 +23,8 @@ from cluster._entrances.cli.kubectl.top import top_command
 from cluster._kubernetes.api.meta import Object, name_of, uid_of
 from cluster._kubernetes.api.printers import format_age
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.session import Session
+from cluster._library.objects.pods import kubelet_of
 
 NAMESPACE = "default"
 RESTART = {"no": "Never", "on-failure": "OnFailure", "always": "Always"}

@@ -10,9 +10,9 @@ import click
 
 from cluster._base.printable import printable
 from cluster._base.spreadsheet import csv_lines
-from cluster._entrances.admin.runs import load_run
-from cluster._entrances.admin.tables import find_table, recorded_scenario, rows_of, write_text
 from cluster._experiments.report.rows import TABLES
+from cluster._library.experiments.runs import load_run
+from cluster._library.experiments.tables import find_table, recorded_scenario, rows_of, write_text
 
 
 @click.command("export")

@@ -20,12 +20,6 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
-from cluster._entrances.admin import faults
-from cluster._entrances.admin.fault_list import Row, current_status, spec_of
-from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.running_cluster import RunningCluster, opened
-from cluster._entrances.admin.session import Session, hides_faults, suggest
-from cluster._entrances.admin.startup import wait_started
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
@@ -39,6 +33,12 @@ from cluster._experiments.scenario.actions import ACTIONS, DISTRIBUTIONS, VOLUME
 from cluster._experiments.scenario.model import ClusterShape, Target
 from cluster._experiments.scenario.pod_query import split
 from cluster._experiments.scenario.target import names_pods, parse, parse_groups
+from cluster._library.connection.running_cluster import RunningCluster, opened
+from cluster._library.connection.session import Session, hides_faults, suggest
+from cluster._library.injection import faults
+from cluster._library.injection.fault_list import Row, current_status, spec_of
+from cluster._library.lifecycle.startup import wait_started
+from cluster._library.spec.option_names import renamed
 from cluster._world.container_rules import (
     CONTAINER_RULES,
     ContainerClock,

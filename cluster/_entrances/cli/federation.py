@@ -16,21 +16,21 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command
 from cluster._base.state_search import is_above
-from cluster._entrances.admin import timer_options
-from cluster._entrances.admin.certificates import KUBECONFIG
-from cluster._entrances.admin.federation import processes, request
-from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.session import folder, own_folder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
+from cluster._library.connection.session import folder, own_folder
+from cluster._library.federation import processes, request
+from cluster._library.lifecycle.certificates import KUBECONFIG
+from cluster._library.spec import timer_options
+from cluster._library.spec.option_names import renamed
 from cluster._world.proc.text_log import LEVELS
 
 if TYPE_CHECKING:
-    from cluster._entrances.admin.federation.handle import AsyncFederation
-    from cluster._entrances.admin.federation.status import MemberStatus
-    from cluster._entrances.admin.running_cluster import RunningCluster
+    from cluster._entrances.python.federation_handle import AsyncFederation
+    from cluster._library.connection.running_cluster import RunningCluster
+    from cluster._library.federation.status import MemberStatus
 
 
 @click.group("federation")
@@ -156,8 +156,8 @@ def _print_next(hub: Path, member: str) -> None:
 async def _connected(cluster: str) -> AsyncIterator[tuple[AsyncFederation, RunningCluster]]:
     """Yields the federation and its hub."""
     # These are slow imports that `up` does without.
-    from cluster._entrances.admin.federation.handle import AsyncFederation
-    from cluster._entrances.admin.federation.worlds import Processes
+    from cluster._entrances.python.federation_handle import AsyncFederation
+    from cluster._library.federation.worlds import Processes
 
     world = await Processes.connect(cluster, ".")
     async with AsyncFederation(world) as federation:
@@ -248,9 +248,9 @@ async def _leave(cluster: str, member: str, **flags: Any) -> None:
 
 async def _announce_wait(hub: RunningCluster, member: str, within: str) -> None:
     """Says what `leave` is about to wait for, if the member is not Ready."""
-    from cluster._entrances.admin import waiting
-    from cluster._entrances.admin.federation import registration
     from cluster._kubernetes.api.federation import names
+    from cluster._library.connection import waiting
+    from cluster._library.federation import registration
 
     limit = waiting.seconds(within, "within")
     found = (await registration.clusters(await hub.live.client())).get(member)

@@ -19,12 +19,6 @@ from cluster._base.config import parse
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
-from cluster._entrances.admin import boot
-from cluster._entrances.admin.option_names import cluster_option, renamed
-from cluster._entrances.admin.running_cluster import RunningCluster, opened
-from cluster._entrances.admin.runtime_choice import default_runtime
-from cluster._entrances.admin.session import folder, own_folder, suggest
-from cluster._entrances.admin.subnets import free_subnet
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.typed_line import StartsByDefault
 from cluster._entrances.gym import moves, shop, state
@@ -33,6 +27,12 @@ from cluster._entrances.gym.health import SYMPTOMS, examine
 from cluster._entrances.gym.round import ANSWERS, Answer, Round
 from cluster._experiments.execution.nemesis.objects import write_all
 from cluster._kubernetes.topology import workers
+from cluster._library.connection.running_cluster import RunningCluster, opened
+from cluster._library.connection.session import folder, own_folder, suggest
+from cluster._library.lifecycle import boot
+from cluster._library.spec.option_names import cluster_option, renamed
+from cluster._library.spec.runtime_choice import default_runtime
+from cluster._library.spec.subnets import free_subnet
 from cluster._world.proc.launch import down, is_running
 from cluster._world.proc.layout import Layout
 

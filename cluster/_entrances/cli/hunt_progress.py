@@ -13,7 +13,6 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
-from cluster._entrances.admin.runs import warn_if_secret
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, coverage_lines, determinism, elapsed_text
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
@@ -26,6 +25,7 @@ from cluster._experiments.campaign.result import Outcome, Result
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.hunt.catalogue import Scope
 from cluster._experiments.scenario.model import Scenario
+from cluster._library.experiments.runs import warn_if_secret
 from cluster._survive.report.formats import json_data
 from cluster._survive.report.result import Survival
 from cluster._survive.report.sentences import report_of

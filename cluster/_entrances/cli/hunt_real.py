@@ -16,17 +16,6 @@ from cluster._base.printable import printable
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
 from cluster._base.units import format_duration, parse_duration
-from cluster._entrances.admin.bundles import bundle_lines
-from cluster._entrances.admin.notices import notice
-from cluster._entrances.admin.pod_network_choice import best_pod_network
-from cluster._entrances.admin.real_hunt import hunt as real
-from cluster._entrances.admin.real_hunt import load
-from cluster._entrances.admin.real_hunt.folder import HuntFolder
-from cluster._entrances.admin.real_hunt.hunt import FOUND, Case, RealHunt, RealOptions
-from cluster._entrances.admin.real_hunt.repetition import repeat
-from cluster._entrances.admin.run_folders import new_folder
-from cluster._entrances.admin.runs import warn_if_secret
-from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text, outcomes_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
@@ -45,6 +34,17 @@ from cluster._experiments.scenario import application, reader
 from cluster._experiments.scenario.components import with_pod_network
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.own_client import USUAL_CHECKS
+from cluster._library.connection.session import STATE
+from cluster._library.experiments.bundles import bundle_lines
+from cluster._library.experiments.pod_network_choice import best_pod_network
+from cluster._library.experiments.run_folders import new_folder
+from cluster._library.experiments.runs import warn_if_secret
+from cluster._library.notices import notice
+from cluster._library.real_hunt import hunt as real
+from cluster._library.real_hunt import load
+from cluster._library.real_hunt.folder import HuntFolder
+from cluster._library.real_hunt.hunt import FOUND, Case, RealHunt, RealOptions
+from cluster._library.real_hunt.repetition import repeat
 from cluster._world.proc.platform import require_linux
 
 SECONDS = 600.0

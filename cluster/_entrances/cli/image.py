@@ -20,8 +20,8 @@ from cluster._containers.images.prune import prune_all
 from cluster._containers.images.pull import pull
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry, StoredImage
-from cluster._entrances.admin.notices import notice
 from cluster._entrances.cli import output as out
+from cluster._library.notices import notice
 
 
 def local_registry() -> Registry:

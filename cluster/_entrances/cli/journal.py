@@ -15,11 +15,11 @@ from typing import Any
 from cluster._base.cluster_names import in_world
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
-from cluster._entrances.admin.messages.capture import Capture, capturing
-from cluster._entrances.admin.messages.gym_rules import refuse_supervisor_in_gym, symptoms
-from cluster._entrances.admin.messages.journal_view import JournalView
-from cluster._entrances.admin.messages.lines import Lines
-from cluster._entrances.admin.session import folder, hides_faults
+from cluster._library.connection.session import folder, hides_faults
+from cluster._library.messages.capture import Capture, capturing
+from cluster._library.messages.gym_rules import refuse_supervisor_in_gym, symptoms
+from cluster._library.messages.journal_view import JournalView
+from cluster._library.messages.lines import Lines
 from cluster._world.journal import Record
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.journal import journal_files
@@ -68,8 +68,8 @@ async def print_journal(cluster: str, flags: Flags) -> int:
 
 def print_journal_of_run(place: Path, flags: Flags) -> int:
     # These imports are slow, and a running cluster does without them.
-    from cluster._entrances.admin.messages.replay import ReplayedBodies
     from cluster._experiments.execution import run_directory
+    from cluster._library.messages.replay import ReplayedBodies
 
     if flags["follow"]:
         raise UsageError("a recorded run does not go on", place="--follow", remedy="--bodies shows what it has sent")

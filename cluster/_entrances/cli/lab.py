@@ -28,7 +28,6 @@ from cluster._course.labs.process.parallel import usable_cores
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 from cluster._course.labs.submission import IDENTITY, Submission, grade_submission, read_submission, submission_of
-from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import exit_status, lab_options
 from cluster._entrances.cli.lab_grade import grade_command
 from cluster._entrances.cli.lab_options import (
@@ -52,6 +51,7 @@ from cluster._entrances.cli.lab_run import run_command, split_words
 from cluster._entrances.cli.lab_up import up_command
 from cluster._entrances.cli.lab_verify import verify_command
 from cluster._entrances.cli.output import render_table
+from cluster._library.spec.option_names import renamed
 
 KEY_BYTES, INPUT, HAND_IN = lab_options.KEY_BYTES, lab_options.INPUT, lab_options.HAND_IN
 EXPLAINED = 2

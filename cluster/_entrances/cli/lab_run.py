@@ -28,13 +28,13 @@ from cluster._course.maelstrom.runner import TRANSCRIPT, NodeRun
 from cluster._course.maelstrom.settings import Settings
 from cluster._course.maelstrom.topologies import TOPOLOGIES
 from cluster._course.maelstrom.workloads import WORKLOADS
-from cluster._entrances.admin.run_folders import new_folder
-from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.check import WORDS, describe
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.verdict import headline, to_data
+from cluster._library.connection.session import STATE
+from cluster._library.experiments.run_folders import new_folder
 from cluster._world.proc.remove_tree import remove_tree
 
 MAX_NODES, MAX_CLIENTS, MAX_REQUESTS = options.MAX_NODES, options.MAX_CLIENTS, options.MAX_REQUESTS

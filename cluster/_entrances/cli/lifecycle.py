@@ -15,21 +15,21 @@ from cluster._base.config import LAB, ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW
 from cluster._base.printable import printable
-from cluster._entrances.admin import boot
-from cluster._entrances.admin.boot import STATUS_TIMEOUT
-from cluster._entrances.admin.certificates import KUBECONFIG
-from cluster._entrances.admin.doctor import running
-from cluster._entrances.admin.doctor.finding import summed_up
-from cluster._entrances.admin.fault_list import current_status
-from cluster._entrances.admin.options import given_in, up_options
-from cluster._entrances.admin.replacements import check_labs
-from cluster._entrances.admin.session import Session, hides_faults, own_folder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.topology import placements
+from cluster._library.connection.session import Session, hides_faults, own_folder
+from cluster._library.doctor import running
+from cluster._library.doctor.finding import summed_up
+from cluster._library.injection.fault_list import current_status
+from cluster._library.lifecycle import boot
+from cluster._library.lifecycle.boot import STATUS_TIMEOUT
+from cluster._library.lifecycle.certificates import KUBECONFIG
+from cluster._library.spec.options import given_in, up_options
+from cluster._library.spec.replacements import check_labs
 from cluster._world.held_faults.listing import by_fault, faults_in
 
 
@@ -131,9 +131,9 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
 
     Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
     # These are slow imports that `up` does without.
-    from cluster._entrances.admin.doctor.blocked import check_blocked
-    from cluster._entrances.admin.doctor.starvation import check_starvation
     from cluster._entrances.cli import ways_in
+    from cluster._library.doctor.blocked import check_blocked
+    from cluster._library.doctor.starvation import check_starvation
 
     async with Session(cluster) as session:
         status = dict(await current_status(session))
@@ -192,8 +192,8 @@ async def node_command(action: str, machine: str | None, wait: bool, cluster: st
     node add [worker-3]          start a new machine; it joins as a Node
     node remove worker-3         stop it, and delete its Node"""
     # These are slow imports that `up` does without.
-    from cluster._entrances.admin.handle import AsyncCluster
-    from cluster._entrances.admin.running_cluster import opened
+    from cluster._entrances.python.handle import AsyncCluster
+    from cluster._library.connection.running_cluster import opened
 
     if action == "remove" and machine is None:
         raise UsageError("which worker?", place="node remove", remedy="such as `node remove worker-3`")

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 import click
 
-from cluster._entrances.admin.option_names import shown_names
 from cluster._entrances.cli.command_table import SECTIONS
 from cluster._entrances.cli.main import cli
+from cluster._library.spec.option_names import shown_names
 
 HEAD = """# Commands
 

@@ -9,11 +9,11 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
-from cluster._entrances.admin.messages.replay import ReplayedBodies
-from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.runs import COMPARISON, PAGE, load_run
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.history.run import Run
+from cluster._library.experiments.runs import COMPARISON, PAGE, load_run
+from cluster._library.messages.replay import ReplayedBodies
+from cluster._library.spec.option_names import renamed
 from cluster._world.message_filter import MessageFilter
 
 _BODIES_BEFORE = 10.0

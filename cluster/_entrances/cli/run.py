@@ -21,16 +21,6 @@ from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_share
-from cluster._entrances.admin import runs
-from cluster._entrances.admin.bundles import bundle_lines
-from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.repetition import plain_for_labs, scenario_to_repeat
-from cluster._entrances.admin.replacements import add_labs, check_labs
-from cluster._entrances.admin.requirements import check_requirements, with_own_images
-from cluster._entrances.admin.run_folders import new_folder
-from cluster._entrances.admin.runs import replaying
-from cluster._entrances.admin.session import STATE
-from cluster._entrances.admin.session import folder as cluster_folder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._experiments.checkers.checker import Verdict
@@ -55,6 +45,16 @@ from cluster._experiments.scenario.components import (
 )
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.upstream import programs_of
+from cluster._library.connection.session import STATE
+from cluster._library.connection.session import folder as cluster_folder
+from cluster._library.experiments import runs
+from cluster._library.experiments.bundles import bundle_lines
+from cluster._library.experiments.repetition import plain_for_labs, scenario_to_repeat
+from cluster._library.experiments.requirements import check_requirements, with_own_images
+from cluster._library.experiments.run_folders import new_folder
+from cluster._library.experiments.runs import replaying
+from cluster._library.spec.option_names import renamed
+from cluster._library.spec.replacements import add_labs, check_labs
 from cluster._world.journal import Record
 from cluster._world.proc.platform import require_linux
 from cluster._world.wire import pack, unpack

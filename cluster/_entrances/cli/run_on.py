@@ -14,9 +14,9 @@ import click
 from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.option_names import cluster_option
-from cluster._entrances.admin.session import folder, load_spec, suggest
 from cluster._entrances.cli.command_server import client as command_client
+from cluster._library.connection.session import folder, load_spec, suggest
+from cluster._library.spec.option_names import cluster_option
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns.guest import start_on_node
 from cluster._world.proc.network import seccomp

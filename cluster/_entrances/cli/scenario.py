@@ -12,13 +12,13 @@ import click
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
-from cluster._entrances.admin.option_names import cluster_option, renamed
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.notes import notes
 from cluster._experiments.scenario.yaml_source import FileError
+from cluster._library.spec.option_names import cluster_option, renamed
 
 
 @click.group("scenario")
@@ -82,7 +82,7 @@ def show_command(
     else:
         scenario = files.load(name, CHECKS)
     if seed is not None:
-        from cluster._entrances.admin import runs
+        from cluster._library.experiments import runs
 
         if scenario.nemesis is None:
             raise UsageError(f"{name} has no `nemesis`, so it draws nothing", place="--seed", remedy="leave it out")
@@ -100,7 +100,7 @@ def show_command(
 @click.argument("paths", nargs=-1, required=True, metavar="FILE...")
 def check_command(paths: tuple[str, ...]) -> int:
     """Check files for mistakes, and print one a line. Exit status 2 if there is any."""
-    from cluster._entrances.admin.requirements import with_own_images
+    from cluster._library.experiments.requirements import with_own_images
 
     wrong = 0
     for path in paths:

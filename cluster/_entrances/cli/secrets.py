@@ -9,14 +9,14 @@ from typing import Any
 import click
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.certificates import PKI
-from cluster._entrances.admin.session import API_TIMEOUT, Session, folder, load_spec, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.certificate_store import CertificateStore
 from cluster._kubernetes.topology import apiservers
+from cluster._library.connection.session import API_TIMEOUT, Session, folder, load_spec, suggest
+from cluster._library.lifecycle.certificates import PKI
 
 REENCRYPT_TIMEOUT = 120.0
 """Timeout, in seconds, of encrypting everything again."""

@@ -7,7 +7,7 @@ from collections.abc import Callable, Coroutine
 from functools import wraps
 from typing import TYPE_CHECKING, Any
 
-from cluster._entrances.admin.option_names import cluster_option
+from cluster._library.spec.option_names import cluster_option
 
 if TYPE_CHECKING:
     pass

@@ -12,8 +12,6 @@ import click
 
 from cluster._base.name_ranges import listed
 from cluster._base.units import format_duration
-from cluster._entrances.admin.faults import new_seed
-from cluster._entrances.admin.running_cluster import opened
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
 from cluster._experiments.checkers.volume_losses import describe_losses
@@ -23,6 +21,8 @@ from cluster._experiments.scenario import semantics
 from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
 from cluster._experiments.scenario.model import Step, Target
 from cluster._experiments.scenario.notes import fields_without_effect
+from cluster._library.connection.running_cluster import opened
+from cluster._library.injection.faults import new_seed
 from cluster._world.container_rules import DAMAGES
 
 

@@ -11,8 +11,8 @@ from typing import Any
 import click
 
 from cluster._base.program import program
-from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import output as out
+from cluster._library.spec.option_names import renamed
 from cluster._survive.application.options import FAIL_ON
 from cluster._survive.command.answer import JSON, MARKDOWN, PAGE, SARIF
 from cluster._survive.command.request import survive

@@ -10,9 +10,6 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.state_folder import RUNS, STATE
-from cluster._entrances.admin.notices import notice
-from cluster._entrances.admin.run_folders import new_folder
-from cluster._entrances.admin.sweeps import SweepDriver, SweepOptions, write_results
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import SHOWN
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
@@ -26,6 +23,9 @@ from cluster._experiments.report.sweep import text
 from cluster._experiments.report.sweep.data import TABLES, SweepData
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.varied import parse_field
+from cluster._library.experiments.run_folders import new_folder
+from cluster._library.experiments.sweeps import SweepDriver, SweepOptions, write_results
+from cluster._library.notices import notice
 
 _NOT_OF_SWEEPS = {"control": "--control", "shrink": "--shrink", "keep": "--keep-failures", "details": "--details"}
 

@@ -22,9 +22,6 @@ import click
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
 from cluster._base.state_folder import guard
-from cluster._entrances.admin import boot
-from cluster._entrances.admin.running_cluster import opened
-from cluster._entrances.admin.session import STATE, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.tour_parts import shop, stages
 from cluster._entrances.cli.tour_parts.report import TourReport
@@ -33,6 +30,9 @@ from cluster._entrances.cli.tour_parts.steps import LABELS, take_steps
 from cluster._entrances.cli.tour_parts.watcher import Listener, ObjectWatcher
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import Placement
+from cluster._library.connection.running_cluster import opened
+from cluster._library.connection.session import STATE, suggest
+from cluster._library.lifecycle import boot
 from cluster._world.proc.launch import down
 from cluster._world.proc.platform import require_linux
 from cluster._world.sim import SimWorld

@@ -19,15 +19,15 @@ from cluster._base.cluster_names import HUB, split
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
 from cluster._base.units import format_duration, format_share, format_size
-from cluster._entrances.admin.doctor.blocked import explain_blocked
-from cluster._entrances.admin.doctor.running import check_data_path
-from cluster._entrances.admin.policies import why_not_enforced
-from cluster._entrances.admin.session import Session, load_spec, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api import addon_hints, meta, network_policy, views
 from cluster._kubernetes.api.federation.names import IMPORTED_SERVICE, imported_service
 from cluster._kubernetes.api.network_policy import PolicySet
+from cluster._library.connection.policies import why_not_enforced
+from cluster._library.connection.session import Session, load_spec, suggest
+from cluster._library.doctor.blocked import explain_blocked
+from cluster._library.doctor.running import check_data_path
 from cluster._world.faults import OUTSIDE
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import client as data_path

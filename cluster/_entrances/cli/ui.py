@@ -11,10 +11,10 @@ from contextlib import suppress
 
 import click
 
-from cluster._entrances.admin.notices import notice
-from cluster._entrances.admin.session import folder
-from cluster._entrances.admin.whereabouts import reminder, running_clusters
 from cluster._entrances.cli.session import command
+from cluster._library.connection.session import folder
+from cluster._library.lifecycle.whereabouts import reminder, running_clusters
+from cluster._library.notices import notice
 from cluster._world.proc.layout import Layout
 
 

@@ -9,11 +9,11 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.state_search import is_above
-from cluster._entrances.admin import boot
-from cluster._entrances.admin.notices import notice
-from cluster._entrances.admin.session import folder, load_spec, suggest
-from cluster._entrances.admin.subfolders import refuse_from_below
-from cluster._entrances.admin.whereabouts import others_than, reminder
+from cluster._library.connection.session import folder, load_spec, suggest
+from cluster._library.lifecycle import boot
+from cluster._library.lifecycle.subfolders import refuse_from_below
+from cluster._library.lifecycle.whereabouts import others_than, reminder
+from cluster._library.notices import notice
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 

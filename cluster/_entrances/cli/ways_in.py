@@ -11,15 +11,15 @@ from cluster._base.addresses import PORT_SHIFT
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
-from cluster._entrances.admin.doctor.blocked import check_blocked
-from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports, reachable
-from cluster._entrances.admin.objects.kinds import ResourceTarget, api_kind
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
 from cluster._kubernetes.addons.ingress import GATEWAY_OF
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import workers
+from cluster._library.connection.exposed_ports import ExposedPort, exposed_ports, reachable
+from cluster._library.connection.session import Session
+from cluster._library.doctor.blocked import check_blocked
+from cluster._library.objects.kinds import ResourceTarget, api_kind
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.blocked_ports import BlockedPort, blocked_ports
 from cluster._world.proc.network.ports import local_port, unprivileged_start

@@ -11,13 +11,13 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
-from cluster._entrances.admin.option_names import cluster_option
-from cluster._entrances.admin.session import folder
-from cluster._entrances.admin.why import ask, evidence_in_folder, evidence_in_run, time_in
 from cluster._entrances.cli.output import render_table
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.explainer import NO_REASONS
 from cluster._experiments.why.suggestions import Suggestion, suggestions
+from cluster._library.connection.session import folder
+from cluster._library.explanation.why import ask, evidence_in_folder, evidence_in_run, time_in
+from cluster._library.spec.option_names import cluster_option
 
 EXAMPLES = "pod/web-0, node/worker-1 or leader:store"
 

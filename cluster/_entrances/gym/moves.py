@@ -13,10 +13,10 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
-from cluster._entrances.admin.session import Session
 from cluster._entrances.gym import shop, state
 from cluster._entrances.gym.health import SYMPTOMS, examine
 from cluster._entrances.gym.round import ANSWERS, Answer, Round
+from cluster._library.connection.session import Session
 
 TASK = (
     f"You are on call for 3 masters, 3 workers and the namespace {shop.NAMESPACE}: {', '.join(shop.APPS)}.",

@@ -21,11 +21,11 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._base.program import command_line
-from cluster._entrances.admin.context import LiveContext
-from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.gym.catalogue import catalogue
 from cluster._entrances.gym.round import Round
 from cluster._entrances.gym.strike import draw_places, strike
+from cluster._library.connection.context import LiveContext
+from cluster._library.connection.session import Session, suggest
 
 FORMAT = 1
 OPEN, CLOSED, LOCK = "gym.json", "gym-closed.json", "gym.lock"

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects.access import DEFINITION, unless_missing
 from cluster._experiments.scenario.target import LEASES
 from cluster._kubernetes.api.kinds import KINDS, kind_key
 from cluster._kubernetes.api.meta import (
@@ -20,6 +19,7 @@ from cluster._kubernetes.api.meta import (
     uid_of,
 )
 from cluster._kubernetes.client.client import Client
+from cluster._library.objects.access import DEFINITION, unless_missing
 
 Place = tuple[str, str, str]
 """Kind, name, namespace."""

@@ -14,7 +14,6 @@ from cluster._base.documents.reader import parse_manifest, value_of
 from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command
 from cluster._base.units import format_duration
-from cluster._entrances.admin.session import folder
 from cluster._entrances.ui.draft import CHANGES, Click
 from cluster._entrances.ui.objects import Object
 from cluster._entrances.ui.picture import Picture
@@ -25,6 +24,7 @@ from cluster._experiments.scenario.model import ClusterShape, Step
 from cluster._experiments.scenario.target import LEASES, names_pods
 from cluster._experiments.scenario.writer import step_to_dict
 from cluster._kubernetes.api.meta import controller_of, namespace_of
+from cluster._library.connection.session import folder
 
 OFFERED = (
     *("partition", "isolate", "delay", "loss", "kill", "pause", "resume", "restart", "poweroff", "poweron"),

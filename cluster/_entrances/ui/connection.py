@@ -15,8 +15,6 @@ from cluster._base.addresses import split_machine
 from cluster._base.cluster_names import HUB
 from cluster._base.config import OWN_KEY_SPACE
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.context import LiveContext
-from cluster._entrances.admin.session import Session, hides_faults
 from cluster._entrances.gym import moves
 from cluster._entrances.ui.clients import Clients
 from cluster._entrances.ui.network import Fault
@@ -31,6 +29,8 @@ from cluster._experiments.report.beliefs import HUB_KINDS
 from cluster._experiments.scenario.model import ClusterShape, MemberShape
 from cluster._experiments.scenario.semantics import POD_ADDONS
 from cluster._kubernetes.api.federation import names
+from cluster._library.connection.context import LiveContext
+from cluster._library.connection.session import Session, hides_faults
 from cluster._world.proc.journal import journal_files, read_one
 from cluster._world.proc.journal_tail import JournalTail
 from cluster._world.proc.layout import Layout

@@ -8,10 +8,10 @@ from contextlib import closing
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.messages.capture import capturing
-from cluster._entrances.admin.messages.gym_rules import refuse_bodies_in_gym
-from cluster._entrances.admin.messages.journal_view import JournalView
-from cluster._entrances.admin.messages.lines import BodyOf, shortened
+from cluster._library.messages.capture import capturing
+from cluster._library.messages.gym_rules import refuse_bodies_in_gym
+from cluster._library.messages.journal_view import JournalView
+from cluster._library.messages.lines import BodyOf, shortened
 from cluster._world.journal import DROP, SEND, Record
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout

@@ -15,10 +15,6 @@ import yaml
 from cluster._base.cluster_names import HUB, cluster_of, in_world
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.component_logs import ComponentLog
-from cluster._entrances.admin.messages.gym_rules import refuse_bodies_in_gym
-from cluster._entrances.admin.objects.pods import container_of, kubelet_of
-from cluster._entrances.admin.session import Session, folder
 from cluster._entrances.ui import clicks, objects, requests
 from cluster._entrances.ui.connection import POLICIES, Connection
 from cluster._entrances.ui.draft import Click, Draft
@@ -32,6 +28,10 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Step
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import name_of
+from cluster._library.connection.component_logs import ComponentLog
+from cluster._library.connection.session import Session, folder
+from cluster._library.messages.gym_rules import refuse_bodies_in_gym
+from cluster._library.objects.pods import container_of, kubelet_of
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
 

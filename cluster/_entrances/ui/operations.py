@@ -15,7 +15,6 @@ from cluster._base.cluster_names import HUB
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, program
 from cluster._base.state_search import visible_clusters
-from cluster._entrances.admin.session import SPEC, folder
 from cluster._entrances.gym import moves
 from cluster._entrances.gym.catalogue import PARTS
 from cluster._entrances.gym.catalogue import catalogue as gym_catalogue
@@ -29,6 +28,7 @@ from cluster._entrances.ui.survival import fault_choices
 from cluster._entrances.ui.why import chain_in_cluster, chain_in_run
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
+from cluster._library.connection.session import SPEC, folder
 from cluster._survive.sources.running_cluster import refuse_gym
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout

@@ -22,10 +22,6 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import TYPED_VARIABLE, command_line, program
 from cluster._base.state_folder import RUNS
-from cluster._entrances.admin.run_folders import new_folder
-from cluster._entrances.admin.runs import COMPARISON, load_run, replaying
-from cluster._entrances.admin.session import STATE
-from cluster._entrances.admin.session import folder as cluster_folder
 from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import read_click
 from cluster._entrances.ui.history import History
@@ -41,6 +37,10 @@ from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
+from cluster._library.connection.session import STATE
+from cluster._library.connection.session import folder as cluster_folder
+from cluster._library.experiments.run_folders import new_folder
+from cluster._library.experiments.runs import COMPARISON, load_run, replaying
 from cluster._survive.command.request import survive_in_cluster
 from cluster._survive.report.harm_text import step_text
 from cluster._survive.report.result import Survival

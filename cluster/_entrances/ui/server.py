@@ -19,11 +19,11 @@ from aiohttp import WSCloseCode, web
 
 from cluster._base.config import parse
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.runs import COMPARISON, PAGE
 from cluster._entrances.ui.guards import ADDRESS, REPORT_POLICY, TOKEN_HEADER, Guards, add_headers
 from cluster._entrances.ui.history import State, difference, embedded, encode
 from cluster._entrances.ui.live import Live
 from cluster._entrances.ui.operations import Body, Operations
+from cluster._library.experiments.runs import COMPARISON, PAGE
 
 GRACE = 3.0
 """Seconds without any page after which faults are healed: loading the page again takes less."""

@@ -11,16 +11,16 @@ from random import Random
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin import faults as listing
-from cluster._entrances.admin.context import LiveContext
-from cluster._entrances.admin.custody import SharedCustody
-from cluster._entrances.admin.fault_list import spec_of
 from cluster._entrances.ui.draft import Click
 from cluster._entrances.ui.network import Fault
 from cluster._experiments.execution.injector import Injector, describe_missed, out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionResult, abridged
 from cluster._experiments.scenario.actions import ACTIONS, ActionSpec
 from cluster._experiments.scenario.model import Step
+from cluster._library.connection.context import LiveContext
+from cluster._library.injection import faults as listing
+from cluster._library.injection.custody import SharedCustody
+from cluster._library.injection.fault_list import spec_of
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
 from cluster._world.faults import Rule
 from cluster._world.held_faults.listing import faults_in

@@ -7,13 +7,13 @@ from functools import lru_cache
 from pathlib import Path
 
 from cluster._base.program import command_line
-from cluster._entrances.admin.session import folder
-from cluster._entrances.admin.why import evidence_in_folder, evidence_in_run
 from cluster._entrances.ui import clicks
 from cluster._experiments.execution import run_directory
 from cluster._experiments.report.chains import Chain, chain_of
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.subjects import as_typed
+from cluster._library.connection.session import folder
+from cluster._library.explanation.why import evidence_in_folder, evidence_in_run
 
 
 def chain_in_cluster(name: str, subject: str, at: float | None) -> Chain:

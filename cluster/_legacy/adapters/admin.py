@@ -1,16 +1,16 @@
-"""Functions of the command line and the fixture at 0ca710d, whose work `cluster._entrances.admin` does now."""
+"""Functions of the command line and the fixture at 0ca710d, whose work `cluster._library` does now."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin import changes
-from cluster._entrances.admin.context import LiveContext
-from cluster._entrances.admin.handle import AsyncCluster
-from cluster._entrances.admin.session import Session, save_spec
+from cluster._entrances.python.handle import AsyncCluster
 from cluster._experiments.execution import membership
 from cluster._experiments.scenario.model import Target, TargetTerm
+from cluster._library.connection import changes
+from cluster._library.connection.context import LiveContext
+from cluster._library.connection.session import Session, save_spec
 from store.client.admin import AdminClient
 
 DAY = 86400.0

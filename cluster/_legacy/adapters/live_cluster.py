@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from cluster._entrances.admin.session import CLIENT_MACHINE, Session
 from cluster._experiments.execution.context import OBSERVER, RunContext, RunEnvironment
 from cluster._experiments.execution.nemesis.action import ActionContext
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
@@ -22,6 +21,7 @@ from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.scenario.model import Scenario, Step
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.session import CLIENT_MACHINE, Session
 from cluster._world.faults import Rule
 from cluster._world.host import Address
 from cluster._world.rpc import Rpc

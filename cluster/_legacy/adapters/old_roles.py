@@ -10,10 +10,10 @@ from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
-from cluster._entrances.admin.session import STORE_TIMEOUT, Session
 from cluster._experiments.scenario.target import LEASES
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.topology import members
+from cluster._library.connection.session import STORE_TIMEOUT, Session
 
 ANEW = f"`{program()} down --wipe` and `up` begin anew"
 

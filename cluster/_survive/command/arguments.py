@@ -11,9 +11,9 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration, parse_duration
-from cluster._entrances.admin.notices import notice
 from cluster._experiments.scenario.components import check_pod_network
 from cluster._experiments.scenario.http_options import VARIABLE
+from cluster._library.notices import notice
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import FAIL_ON, Judge, Options, Stated
 from cluster._survive.application.topology import MOST_NODES, MOST_ZONES, topology_of

@@ -15,9 +15,9 @@ from typing import Any
 
 from cluster._base.address_plan import PRIVATE
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.pod_network_choice import described
-from cluster._entrances.admin.real_hunt import load
 from cluster._experiments.checkers.numbers import counted
+from cluster._library.experiments.pod_network_choice import described
+from cluster._library.real_hunt import load
 from cluster._survive.application import stand_ins
 from cluster._survive.application.intake import take_in
 from cluster._survive.application.model import Application
@@ -231,10 +231,10 @@ def _in_files(sources: Sources, options: Options, home: Path, earlier: Baseline 
 
 
 def _in_cluster(given: Arguments, sources: Sources, options: Options, home: Path) -> _Found:
-    from cluster._entrances.admin.loops import ThreadLoop
-    from cluster._entrances.admin.runs import spec_to_run_on
-    from cluster._entrances.admin.session import nearest
     from cluster._experiments.execution.cluster_setup import check_pod_network_fits
+    from cluster._library.connection.loops import ThreadLoop
+    from cluster._library.connection.session import nearest
+    from cluster._library.experiments.runs import spec_to_run_on
     from cluster._survive.sources import running_cluster
 
     given.check_for_cluster()

@@ -14,10 +14,10 @@ from cluster._containers.images.entry_point import is_absent, may_be_own, short_
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import Registry
 from cluster._containers.simulated.manifest import claims_other_ports
-from cluster._entrances.admin.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._experiments.scenario import stated_use
 from cluster._experiments.scenario.model import WORLDS
 from cluster._kubernetes.api import views
+from cluster._library.experiments.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._survive.application.model import Application
 from cluster._survive.phrases import listed
 from cluster._world.proc.platform import require_linux

@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.documents import reader
-from cluster._entrances.admin.objects.manifests import Document
 from cluster._experiments.history.secret_values import Secrets
 from cluster._kubernetes.api import patch
 from cluster._kubernetes.api.meta import Object, dict_or_empty
+from cluster._library.objects.manifests import Document
 from cluster._survive.application.yaml_files import documents_in
 from cluster._survive.patches.drafts import Files, Unfit, is_fetched, real_path
 from cluster._survive.patches.mend_declared import InlineValues

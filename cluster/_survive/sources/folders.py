@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
 
-from cluster._entrances.admin.objects.manifests import SUFFIXES
+from cluster._library.objects.manifests import SUFFIXES
 from cluster._survive.sources import packages
 from cluster._survive.sources.left_out import Reason
 from cluster._survive.sources.own_files import own_files

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.objects.manifests import SUFFIXES
+from cluster._library.objects.manifests import SUFFIXES
 from cluster._survive.application.model import DECISIVE_KINDS
 from cluster._survive.application.unread import Unread
 from cluster._survive.phrases import listed

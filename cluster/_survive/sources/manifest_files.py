@@ -11,11 +11,11 @@ from pathlib import Path
 
 from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.objects import manifests
-from cluster._entrances.admin.objects.manifests import Document
 from cluster._kubernetes.api.field_errors import FieldError
 from cluster._kubernetes.api.kinds import KINDS, may_be_custom
 from cluster._kubernetes.api.meta import Object, dict_or_empty
+from cluster._library.objects import manifests
+from cluster._library.objects.manifests import Document
 from cluster._survive.application.intake import has_placeholders, is_empty_ingress
 from cluster._survive.application.model import Manifest, field_at
 from cluster._survive.sources import templates

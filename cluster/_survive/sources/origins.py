@@ -13,9 +13,9 @@ import yaml
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.objects import manifests
-from cluster._entrances.admin.objects.manifests import Document
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
+from cluster._library.objects import manifests
+from cluster._library.objects.manifests import Document
 from cluster._survive.phrases import by_key
 
 _ANY = ""

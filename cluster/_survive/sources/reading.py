@@ -13,10 +13,10 @@ from pathlib import Path
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.program import program
-from cluster._entrances.admin.objects import manifests
-from cluster._entrances.admin.objects.kinds import DEFINITION
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.meta import Object, dict_or_empty
+from cluster._library.objects import manifests
+from cluster._library.objects.kinds import DEFINITION
 from cluster._survive.application.model import Manifest
 from cluster._survive.application.unread import Unread, refuse_unread
 from cluster._survive.phrases import distinct, listed

@@ -6,11 +6,11 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
-from cluster._entrances.admin.fault_list import current_status
-from cluster._entrances.admin.runs import spec_to_run_on
-from cluster._entrances.admin.session import Session, hides_faults
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object
+from cluster._library.connection.session import Session, hides_faults
+from cluster._library.experiments.runs import spec_to_run_on
+from cluster._library.injection.fault_list import current_status
 from cluster._survive.application.model import AUTOSCALER, BUDGET, CLAIM, WORKLOAD_KINDS, Application, Manifest
 from cluster._survive.application.staging import Stage
 from cluster._survive.sources import exported

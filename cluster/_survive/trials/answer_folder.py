@@ -16,8 +16,8 @@ from pathlib import Path
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import RUNS, STATE, make_output_folder
-from cluster._entrances.admin.run_folders import new_folder
 from cluster._experiments.history.secret_values import PRIVATE
+from cluster._library.experiments.run_folders import new_folder
 from cluster._survive.sources.own_files import ANSWER, INDEX, index_of
 
 _HALF_WRITTEN = ".aside"

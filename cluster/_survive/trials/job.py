@@ -20,8 +20,6 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import runs
-from cluster._entrances.admin.real_hunt import load
 from cluster._experiments.campaign.job import SeedFunction
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.checkers.registry import CHECKS
@@ -30,6 +28,8 @@ from cluster._experiments.execution.run_log import ignore_progress
 from cluster._experiments.history.run import Run
 from cluster._experiments.scenario import reader, writer
 from cluster._experiments.scenario.model import Scenario
+from cluster._library.experiments import runs
+from cluster._library.real_hunt import load
 from cluster._survive.trials import serialization
 from cluster._survive.trials.observation import Observation, observe
 

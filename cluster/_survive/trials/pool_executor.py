@@ -11,13 +11,13 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.state_search import find_images
-from cluster._entrances.admin.real_hunt.load import Room
-from cluster._entrances.admin.real_hunt.player import Order, Player
 from cluster._experiments.campaign.fork_pool import CAN_FORK, ForkPool
 from cluster._experiments.campaign.job import Job
 from cluster._experiments.campaign.pool import WorkerPool
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.history.secret_values import PRIVATE
+from cluster._library.real_hunt.load import Room
+from cluster._library.real_hunt.player import Order, Player
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.sources.output_filter import OutputFilter
 from cluster._survive.trials import serialization
@@ -131,8 +131,8 @@ class PoolExecutor:
         return Player(pool, self._cache, lambda: most, Room() if means.is_real and not means.jobs else None)
 
     def _on_dask(self, example: Order) -> Player:
-        from cluster._entrances.admin.real_hunt.on_dask import DaskRuns  # slow imports that few studies need
         from cluster._experiments.campaign.dask_pool import DaskPool
+        from cluster._library.real_hunt.on_dask import DaskRuns  # slow imports that few studies need
         from cluster._survive.trials import job
 
         means = self._means

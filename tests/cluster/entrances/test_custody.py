@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._entrances.admin.custody import SharedCustody
 from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._library.injection.custody import SharedCustody
 from tests.cluster.experiments.execution.scenarios import step
 
 

@@ -4,7 +4,7 @@ import gc
 
 import pytest
 
-from cluster._entrances.admin.long_lived import long_lived
+from cluster._library.lifecycle.long_lived import long_lived
 
 
 @pytest.fixture(autouse=True)

@@ -11,10 +11,10 @@ from typing import get_type_hints
 import pytest
 
 from cluster._base.errors import StatusError
-from cluster._entrances.admin.messages.body_text import NOT_SEARCHED, body_text
-from cluster._entrances.admin.messages.decoding import FIELDS, decoded
 from cluster._experiments.history.secret_values import Secrets
 from cluster._kubernetes.topology import members
+from cluster._library.messages.body_text import NOT_SEARCHED, body_text
+from cluster._library.messages.decoding import FIELDS, decoded
 from cluster._world.raft_summary import SUMMARY_FIELDS, raft_summary
 from cluster._world.rpc import Rpc
 from cluster._world.wire import pack, unpack

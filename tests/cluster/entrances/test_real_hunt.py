@@ -9,10 +9,6 @@ from pathlib import Path
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.real_hunt.folder import HuntFolder
-from cluster._entrances.admin.real_hunt.hunt import RealHunt, RealOptions, begin
-from cluster._entrances.admin.real_hunt.load import Sample, overload
-from cluster._entrances.admin.real_hunt.player import Player
 from cluster._entrances.cli import hunt_real
 from cluster._entrances.cli.main import main
 from cluster._experiments.campaign.job import TaskResult
@@ -21,6 +17,10 @@ from cluster._experiments.hunt.drawing import possible_faults
 from cluster._experiments.hunt.real_applications import THEMES
 from cluster._experiments.hunt.realizing import plan_of
 from cluster._experiments.hunt.seed_order import order_of
+from cluster._library.real_hunt.folder import HuntFolder
+from cluster._library.real_hunt.hunt import RealHunt, RealOptions, begin
+from cluster._library.real_hunt.load import Sample, overload
+from cluster._library.real_hunt.player import Player
 from tests.cluster.experiments.hunt.test_real_applications import OF_REPLICAS, hunt, workload
 
 HOLDS = Result(0, "holds", "", virtual=30, judged=("lost-writes",))

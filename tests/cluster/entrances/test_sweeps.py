@@ -8,13 +8,13 @@ from xml.etree import ElementTree
 import pytest
 
 import capstan
-from cluster._entrances.admin import sweeps
 from cluster._entrances.cli.main import main
 from cluster._experiments.campaign.result import Result, result_from_data
 from cluster._experiments.checkers.checker import CheckResult, Finding, Measure, Verdict
 from cluster._experiments.checkers.measures import measures_of
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest
 from cluster._experiments.scenario import files, varied
+from cluster._library.experiments import sweeps
 
 FILE = """
 capstan: 1

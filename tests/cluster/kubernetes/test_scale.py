@@ -6,7 +6,6 @@ from random import Random
 import pytest
 
 from cluster._base.errors import StatusError
-from cluster._entrances.admin.packs import with_packs
 from cluster._entrances.ui.network import Fault, link_states
 from cluster._kubernetes.api.selectors import Selector, parse_field_selector
 from cluster._kubernetes.apiserver.auth.node_authorizer import NodeAuthorizer
@@ -18,6 +17,7 @@ from cluster._kubernetes.client.workload import TimeSlice, lease_stretch
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.snapshot import Snapshot
+from cluster._library.spec.packs import with_packs
 from cluster._world.faults import Partition
 from tests.cluster.kubernetes.scheduler.objects import node, pod
 

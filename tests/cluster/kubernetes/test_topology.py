@@ -8,10 +8,10 @@ import pytest
 
 from cluster._base.config import ClusterSpec, parse
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.boot import proc_config
-from cluster._entrances.admin.options import make_spec, with_saved_flags
-from cluster._entrances.admin.session import load_spec, save_spec
 from cluster._kubernetes.topology import members, nearest, placements, store_machines
+from cluster._library.connection.session import load_spec, save_spec
+from cluster._library.lifecycle.boot import proc_config
+from cluster._library.spec.options import make_spec, with_saved_flags
 
 CHANGED = ClusterSpec(workers=1, stores={"store-10": "master-1", "store-2": "master-1", "store-4": "master-4"})
 

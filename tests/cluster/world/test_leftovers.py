@@ -8,7 +8,7 @@ from contextlib import chdir
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import boot
+from cluster._library.lifecycle import boot
 from cluster._world.proc.launch import clear_up
 from cluster._world.proc.layout import Layout
 

@@ -6,7 +6,7 @@ import copy
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.options import make_spec
+from cluster._library.spec.options import make_spec
 from cluster._world.interface import eventually
 from nodes._kubelet.admit import admit_sysctls
 from tests.nodes.kubelet.test_component import play

@@ -9,10 +9,10 @@ from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects.kinds import DEFINITION, api_kind, resolve
-from cluster._entrances.admin.session import Session, hides_faults
 from cluster._entrances.cli.typed_line import TypedLine
 from cluster._kubernetes.api.meta import Object
+from cluster._library.connection.session import Session, hides_faults
+from cluster._library.objects.kinds import DEFINITION, api_kind, resolve
 from cluster._world.held_faults.listing import by_fault, faults_in
 from cluster._world.wire import WireError
 

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 
 import click
 
-from cluster._entrances.admin.option_names import shown_names
 from cluster._entrances.cli.command_table import COMMANDS
 from cluster._entrances.cli.completion import names
 from cluster._entrances.cli.typed_line import TypedLine, read_line
+from cluster._library.spec.option_names import shown_names
 
 Source = Callable[[TypedLine, str], Iterable[str]]
 """Yields words for a line and the word begun at its end. They need not begin with that word."""

@@ -11,13 +11,13 @@ from cluster._base import compiled
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
 from cluster._base.state_search import is_above
-from cluster._entrances.admin.doctor.examine import examine, exists
-from cluster._entrances.admin.doctor.finding import Finding, summed_up
-from cluster._entrances.admin.notices import notice
-from cluster._entrances.admin.session import folder
-from cluster._entrances.admin.whereabouts import others_than, reminder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
+from cluster._library.connection.session import folder
+from cluster._library.doctor.examine import examine, exists
+from cluster._library.doctor.finding import Finding, summed_up
+from cluster._library.lifecycle.whereabouts import others_than, reminder
+from cluster._library.notices import notice
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.os_errors import explain

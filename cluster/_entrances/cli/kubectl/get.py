@@ -12,8 +12,6 @@ from typing import Any
 import click
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
-from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster._entrances.cli.session import command
@@ -21,6 +19,8 @@ from cluster._entrances.cli.traffic import explain_low_ports, explain_missing_ad
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, revision_of
 from cluster._kubernetes.client.client import Client, WatchOptions
+from cluster._library.connection.session import Session, suggest
+from cluster._library.objects.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
 
 # ── get ──────────────────────────────────────────────────────────────────────────────────────────────────────
 

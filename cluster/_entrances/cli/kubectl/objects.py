@@ -12,19 +12,19 @@ import click
 from cluster._base.backoff import Backoff
 from cluster._base.documents import remedies
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects.apply import apply_object, in_namespace
-from cluster._entrances.admin.objects.batches import batches
-from cluster._entrances.admin.objects.kinds import BUILT_IN, api_kind, load_kind_table, may_be_custom, resolve, split
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, uid_of
 from cluster._kubernetes.client.client import Client, strict_validation
+from cluster._library.connection.session import Session
+from cluster._library.objects.apply import apply_object, in_namespace
+from cluster._library.objects.batches import batches
+from cluster._library.objects.kinds import BUILT_IN, api_kind, load_kind_table, may_be_custom, resolve, split
 
 if TYPE_CHECKING:
-    from cluster._entrances.admin.objects.kind_resolver import KindResolver
-    from cluster._entrances.admin.objects.manifests import Document
+    from cluster._library.objects.kind_resolver import KindResolver
+    from cluster._library.objects.manifests import Document
 
 
 def namespace_options(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -123,8 +123,8 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
     \b
     apply -f web.yaml
     apply -f manifests/ --dry-run=server"""
-    from cluster._entrances.admin.objects.kind_resolver import definitions_first
-    from cluster._entrances.admin.objects.manifests import documents
+    from cluster._library.objects.kind_resolver import definitions_first
+    from cluster._library.objects.manifests import documents
 
     if not files:
         raise UsageError("what to apply is missing", place="apply", remedy="apply -f FILE")
@@ -154,14 +154,14 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
 
 async def _warn_of_unenforced(session: Session, found: Sequence[Document]) -> None:
     if any(document.object.get("kind") == "NetworkPolicy" for document in found):
-        from cluster._entrances.admin.policies import NOT_ENFORCED, REMEDY, why_not_enforced
+        from cluster._library.connection.policies import NOT_ENFORCED, REMEDY, why_not_enforced
 
         for why in await why_not_enforced(session.folder):
             print(f"Warning: {NOT_ENFORCED}: {why}; {REMEDY}", file=sys.stderr)
 
 
 async def _kinds(client: Client, found: Sequence[Document]) -> KindResolver:
-    from cluster._entrances.admin.objects.kind_resolver import KindResolver
+    from cluster._library.objects.kind_resolver import KindResolver
 
     return await KindResolver.load(client, found)
 
@@ -186,9 +186,9 @@ async def create_command(
     create namespace test
     create configmap settings --from-literal=colour=blue
     create secret generic login --from-literal=password=1234"""
-    from cluster._entrances.admin.objects.kind_resolver import definitions_first
-    from cluster._entrances.admin.objects.manifests import documents, made
     from cluster._entrances.cli.kubectl.generators import generate
+    from cluster._library.objects.kind_resolver import definitions_first
+    from cluster._library.objects.manifests import documents, made
 
     dry, output = _check_dry_run(flags.pop("dry_run")), flags.pop("output")
     out.check_format(output)
@@ -290,8 +290,8 @@ async def delete_command(
 
 
 def _to_delete(files: Sequence[str]) -> list[Document]:
-    from cluster._entrances.admin.objects.kind_resolver import definitions_last
-    from cluster._entrances.admin.objects.manifests import documents
+    from cluster._library.objects.kind_resolver import definitions_last
+    from cluster._library.objects.manifests import documents
 
     return definitions_last(documents(files))
 

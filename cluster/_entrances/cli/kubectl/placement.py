@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 import click
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options
 from cluster._entrances.cli.kubectl.pods import find_pod
@@ -19,6 +18,7 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.scheduler.cycle import kinds_needed
 from cluster._kubernetes.scheduler.explain import Explanation, Listed, NodeExplanation, ahead, explain, snapshot_of
 from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._library.connection.session import Session
 
 
 @click.command("placement")

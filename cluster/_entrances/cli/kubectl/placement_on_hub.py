@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.objects.kinds import api_kind, resolve, with_type_meta
 from cluster._entrances.cli import output as out
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
@@ -15,6 +14,7 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers.federation import claims, scheduling
 from cluster._kubernetes.controllers.federation.explanation import Explanation, Member, explain
 from cluster._kubernetes.controllers.federation.selection import BINDINGS
+from cluster._library.objects.kinds import api_kind, resolve, with_type_meta
 
 _STRATEGIES = {
     scheduling.DUPLICATED: "Each chosen cluster gets a whole copy",

@@ -12,16 +12,16 @@ import click
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.units import parse_duration
-from cluster._entrances.admin.objects.kinds import api_kind, resolve
-from cluster._entrances.admin.objects.pods import container_of, kubelet_of
-from cluster._entrances.admin.option_names import cluster_option
-from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.cli.component_logs import print_component_log
 from cluster._entrances.cli.journal import print_journal, print_journal_of_run
 from cluster._entrances.cli.kubectl.objects import namespace_options
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.session import Session, suggest
+from cluster._library.objects.kinds import api_kind, resolve
+from cluster._library.objects.pods import container_of, kubelet_of
+from cluster._library.spec.option_names import cluster_option
 
 
 async def find_pods(client: Client, word: str, namespace: str) -> list[Object]:

@@ -8,8 +8,6 @@ from typing import Any
 import click
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects.kinds import BUILT_IN
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.get import print_none_found
 from cluster._entrances.cli.kubectl.objects import namespace_options
@@ -17,6 +15,8 @@ from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.meta import Object, key_of, name_of, namespace_of
 from cluster._kubernetes.api.quantity import bytes_of, cpu_millis
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.session import Session
+from cluster._library.objects.kinds import BUILT_IN
 
 Figures = dict[str, int]
 """cpu in thousandths of a core, memory in bytes."""

@@ -12,8 +12,6 @@ import click
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.units import parse_duration
-from cluster._entrances.admin.objects.kinds import ResourceTarget, resolve, split
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster._entrances.cli.session import command
@@ -22,6 +20,8 @@ from cluster._kubernetes.api.meta import Object, condition, generation_of, name_
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers import controller_revisions
 from cluster._kubernetes.controllers import rollout as rules
+from cluster._library.connection.session import Session
+from cluster._library.objects.kinds import ResourceTarget, resolve, split
 from cluster._world.decisions.values import subject_of
 
 SCALABLE = tuple(kind.kind for kind in KINDS.values() if kind.scale)
@@ -141,7 +141,7 @@ class UnfinishedRolloutError(UsageError):
 
 def _with_cause(error: UsageError, where: Path, workload: Object) -> UsageError:
     """Returns the error with the explainer's answer on the lines below it, if that finds something missing."""
-    from cluster._entrances.admin.why import answer_if_any  # a slow import that a finished rollout does without
+    from cluster._library.explanation.why import answer_if_any  # a slow import that a finished rollout does without
 
     answer = answer_if_any(where, subject_of(workload["kind"], workload))
     if answer is None or not answer.differences:

@@ -13,13 +13,13 @@ import click
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import named_cluster
 from cluster._base.state_search import find_cluster, is_cluster
-from cluster._entrances.admin.option_names import shown_names
 from cluster._entrances.cli.command_table import AS_KUBECTL, COMMANDS
 from cluster._entrances.cli.mistakes import intentions
 from cluster._entrances.cli.mistakes.answers import Answers
 from cluster._entrances.cli.mistakes.spelling import meant
 from cluster._entrances.cli.mistakes.wrong_files import sort_of, use_of, wrong_file
 from cluster._entrances.cli.typed_line import TypedLine, read_line
+from cluster._library.spec.option_names import shown_names
 
 _WITH_VALUE = ("-n", "--namespace", "--cluster", "--name", "--context", "-o", "--output")
 """The word after one of these is its value, even if it is also the name of a command."""

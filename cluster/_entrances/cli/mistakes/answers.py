@@ -54,7 +54,7 @@ class Answers:
         return [*words[:end], "--cluster", self._cluster(), *words[end:]]
 
     def _kubeconfig(self) -> str:
-        from cluster._entrances.admin.certificates import KUBECONFIG  # a slow import that most answers do without
+        from cluster._library.lifecycle.certificates import KUBECONFIG  # a slow import that most answers do without
 
         return str(find_cluster(self._cluster()) / KUBECONFIG)
 

@@ -8,14 +8,14 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.backup import MOST, inspect, restore_cluster, take, take_from_disk
-from cluster._entrances.admin.certificates import PKI
-from cluster._entrances.admin.session import Session, folder, own_folder, suggest
-from cluster._entrances.admin.subfolders import prepare_for_new
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE
+from cluster._library.connection.session import Session, folder, own_folder, suggest
+from cluster._library.lifecycle.certificates import PKI
+from cluster._library.lifecycle.subfolders import prepare_for_new
+from cluster._library.storage.backup import MOST, inspect, restore_cluster, take, take_from_disk
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 from store.backup import BUMP

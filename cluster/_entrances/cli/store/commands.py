@@ -11,15 +11,15 @@ from typing import Any, TypeVar
 import click
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.session import Session
-from cluster._entrances.admin.store_clients import SAME_REVISIONS, MaintenanceClient, maintenance_client, raft_only
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.store.backup import backup_command, restore_command, verify_command
 from cluster._entrances.cli.store.members import member_group
 from cluster._entrances.cli.store.recover import recover_command
 from cluster._kubernetes.topology import members
+from cluster._library.connection.session import Session
+from cluster._library.connection.store_clients import SAME_REVISIONS, MaintenanceClient, maintenance_client, raft_only
+from cluster._library.spec.option_names import renamed
 from cluster._world.proc.layout import Layout
 from store.client.client import Conflicts, MemberStatus
 from store.engines import Store

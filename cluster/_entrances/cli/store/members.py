@@ -7,14 +7,14 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import changes
-from cluster._entrances.admin.handle import AsyncCluster
-from cluster._entrances.admin.running_cluster import RunningCluster, opened
-from cluster._entrances.admin.session import Session
-from cluster._entrances.admin.store_clients import raft_only
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
+from cluster._entrances.python.handle import AsyncCluster
 from cluster._kubernetes.topology import store_machines
+from cluster._library.connection import changes
+from cluster._library.connection.running_cluster import RunningCluster, opened
+from cluster._library.connection.session import Session
+from cluster._library.connection.store_clients import raft_only
 from store.client.admin import Membership
 
 

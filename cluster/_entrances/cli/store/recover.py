@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import click
 
-from cluster._entrances.admin.backup import recover
-from cluster._entrances.admin.session import folder, suggest
-from cluster._entrances.admin.subfolders import refuse_from_below
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
+from cluster._library.connection.session import folder, suggest
+from cluster._library.lifecycle.subfolders import refuse_from_below
+from cluster._library.storage.backup import recover
 
 
 @click.command("recover")

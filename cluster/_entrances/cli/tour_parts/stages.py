@@ -10,14 +10,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin import boot, options
-from cluster._entrances.admin.boot import endpoint
-from cluster._entrances.admin.running_cluster import RunningCluster
-from cluster._entrances.admin.session import Session
 from cluster._entrances.cli.tour_parts.report import TourReport
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, name_of, uid_of
 from cluster._kubernetes.topology import ClusterPaths, Placement, placements
+from cluster._library.connection.running_cluster import RunningCluster
+from cluster._library.connection.session import Session
+from cluster._library.lifecycle import boot
+from cluster._library.lifecycle.boot import endpoint
+from cluster._library.spec import options
 from cluster._world.proc.launch import down
 from cluster._world.proc.supervisor.registry import is_free
 from cluster._world.proc.world import ProcWorld

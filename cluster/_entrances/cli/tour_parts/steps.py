@@ -9,15 +9,12 @@ from dataclasses import asdict
 from typing import Any
 
 from cluster._base.program import program
-from cluster._entrances.admin.handle import AsyncCluster
-from cluster._entrances.admin.objects.apply import apply_one
-from cluster._entrances.admin.objects.manifests import load
-from cluster._entrances.admin.running_cluster import TIMEOUT
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.cap import ledger_table
 from cluster._entrances.cli.tour_parts.report import TourReport
 from cluster._entrances.cli.tour_parts.stages import Stage
 from cluster._entrances.cli.tour_parts.watcher import ObjectWatcher
+from cluster._entrances.python.handle import AsyncCluster
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, last_renewal
 from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
@@ -26,6 +23,9 @@ from cluster._kubernetes.api.meta import Object, deleting, name_of, parse_time, 
 from cluster._kubernetes.api.views import pod_node, pod_ready
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import members, store_machines, workers
+from cluster._library.connection.running_cluster import TIMEOUT
+from cluster._library.objects.apply import apply_one
+from cluster._library.objects.manifests import load
 
 LABELS = {"app": "nginx"}
 

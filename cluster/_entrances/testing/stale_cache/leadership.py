@@ -5,10 +5,10 @@ Otherwise it would stand by for some 15 s with its caches filled, and the fault 
 
 from __future__ import annotations
 
-from cluster._entrances.admin.objects.access import unless_missing
 from cluster._entrances.testing.baseline import Place, place_of
 from cluster._kubernetes.api.meta import Object, annotations_of
 from cluster._kubernetes.client.client import Client
+from cluster._library.objects.access import unless_missing
 
 LEADER = "control-plane.alpha.kubernetes.io/leader"
 """The annotation that makes a ConfigMap or Endpoints the lock of an older client-go."""

@@ -13,13 +13,13 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects.access import poll, unless_missing
-from cluster._entrances.admin.running_cluster import TIMEOUT
-from cluster._entrances.admin.session import load_spec
 from cluster._entrances.testing.baseline import place_of
 from cluster._experiments.execution.workloads.own_process import containers_of
 from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, name_of, namespace_of, owners_of, uid_of
 from cluster._kubernetes.api.pod_health import container_statuses
+from cluster._library.connection.running_cluster import TIMEOUT
+from cluster._library.connection.session import load_spec
+from cluster._library.objects.access import poll, unless_missing
 from cluster._world.proc.supervisor.container_protocol import ListedContainer
 from cluster._world.proc.supervisor.os_process import descendants, is_alive
 from cluster.testing.cluster import Cluster

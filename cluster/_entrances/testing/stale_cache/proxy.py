@@ -21,14 +21,14 @@ from yarl import URL
 
 from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.durable import replace_file
-from cluster._entrances.admin.certificates import ADMIN, PKI
-from cluster._entrances.admin.session import load_spec
 from cluster._entrances.testing.stale_cache.refusals import Attempt, Refusals, name_in
 from cluster._kubernetes.api.meta import Object, revision_of
 from cluster._kubernetes.apiserver.registry.reads import INITIAL_END
 from cluster._kubernetes.pki.ca import Subject, issue_certificate
 from cluster._kubernetes.pki.certificate_store import CA, CertificateStore
 from cluster._kubernetes.pki.kubeconfig import kubeconfig
+from cluster._library.connection.session import load_spec
+from cluster._library.lifecycle.certificates import ADMIN, PKI
 
 PATH = re.compile(r"/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/[^/]+(?!/(?:status|finalize)$))?/([^/]+)(/[^/]+)?(/.*)?")
 BOOKKEEPING = ("", "events", "leases", "kopfpeerings", "clusterkopfpeerings")

@@ -8,8 +8,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects import access as objects
-from cluster._entrances.admin.running_cluster import TIMEOUT
 from cluster._entrances.testing.baseline import place_of
 from cluster._entrances.testing.stale_cache.clock import TICK, IdleClock, load_of
 from cluster._entrances.testing.stale_cache.command import CommandOperator
@@ -28,6 +26,8 @@ from cluster._entrances.testing.stale_cache.proxy import Proxy
 from cluster._entrances.testing.stale_cache.steps import Step, contains
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object, deleting, name_of, namespace_of, owners_of, revision_of, uid_of
+from cluster._library.connection.running_cluster import TIMEOUT
+from cluster._library.objects import access as objects
 from cluster._world.proc.process_group import tail
 from cluster.testing.cluster import Cluster
 

@@ -20,7 +20,7 @@ from cluster._base.errors import UsageError
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.text_log import logger
 
-_HEALER = "cluster._entrances.admin.healer"
+_HEALER = "cluster._library.injection.healer"
 """Like the targets of hosts, this is run in a process of its own and never imported here."""
 
 

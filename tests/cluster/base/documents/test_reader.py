@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 
 from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import audit_policy
-from cluster._entrances.admin.objects import manifests
 from cluster._entrances.cli import output
 from cluster._entrances.cli.main import main
 from cluster._experiments.scenario import files
 from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
+from cluster._library.objects import manifests
+from cluster._library.spec import audit_policy
 from tests.cluster.base.documents.cases import SAVED, VALUES, manifest
 from tests.examples import examples
 

@@ -4,9 +4,9 @@ import pytest
 
 from cluster._base.documents import reader, remedies
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.objects import manifests
 from cluster._entrances.cli.kubectl import objects
 from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
+from cluster._library.objects import manifests
 from cluster._survive.sources.manifest_files import read_named
 
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: a, env: [%s]}]}\n"

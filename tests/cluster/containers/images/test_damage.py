@@ -11,9 +11,9 @@ import pytest
 from cluster._base import trees
 from cluster._containers.images.layer_store import checksum
 from cluster._containers.images.stack import OPAQUE
-from cluster._entrances.admin.doctor.shared_folders import check_images
 from cluster._entrances.cli.image import local_registry
 from cluster._entrances.cli.main import main
+from cluster._library.doctor.shared_folders import check_images
 from nodes._runtime.image_pull import ImageSource, NodeImages
 from tests.cluster.containers.images.test_load import build, load, stored, tree
 from tests.debian_images import Layer, docker_archive

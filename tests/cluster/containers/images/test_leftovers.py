@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from cluster._containers.images.staging import staging
-from cluster._entrances.admin.doctor.shared_folders import check_images
 from cluster._entrances.cli.image import local_registry
 from cluster._entrances.cli.main import main
+from cluster._library.doctor.shared_folders import check_images
 from tests.cluster.containers.images.test_damage import archive, problems
 from tests.cluster.containers.images.test_load import load
 from tests.proc.harness import LAUNCH, until

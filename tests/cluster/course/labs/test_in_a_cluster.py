@@ -15,13 +15,14 @@ from cluster._course.labs.definition import shipped_lab
 from cluster._course.labs.hosts.folders import read_code
 from cluster._course.labs.hosts.scheduler import StudentScheduler
 from cluster._course.labs.process import stopwatch
-from cluster._entrances.admin import boot, options
-from cluster._entrances.admin.replacements import add_labs, with_labs
-from cluster._entrances.admin.session import save_spec
 from cluster._entrances.ui import explain
 from cluster._entrances.ui.network import Side
 from cluster._experiments.hunt.drawing import possible_faults
 from cluster._experiments.scenario import files
+from cluster._library.connection.session import save_spec
+from cluster._library.lifecycle import boot
+from cluster._library.spec import options
+from cluster._library.spec.replacements import add_labs, with_labs
 from tests.cluster.course.labs.in_a_cluster import parameter, service, solution, workload
 
 pytestmark = pytest.mark.slow

@@ -20,7 +20,7 @@ MODULES = ("objects", "get", "workloads", "top", "placement")
 
 
 class _Session:
-    """Gives a command what it needs of `cluster._entrances.admin.session.Session`: an API client and the spec."""
+    """Gives a command what it needs of `cluster._library.connection.session.Session`: an API client and the spec."""
 
     spec = ClusterSpec()
 

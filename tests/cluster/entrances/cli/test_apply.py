@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from cluster._entrances.admin.objects.three_way_merge import LAST_APPLIED
+from cluster._library.objects.three_way_merge import LAST_APPLIED
 from tests.cluster.entrances.cli.seat import Seat
 from tests.cluster.kubernetes.apiserver.cluster import simulate
 

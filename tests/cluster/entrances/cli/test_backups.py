@@ -12,15 +12,6 @@ from cluster._base.added_hosts import AddedHosts
 from cluster._base.addresses import pod_cidr
 from cluster._base.config import PROFILES, ClusterSpec
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import audit_policy
-from cluster._entrances.admin.backup import inspect, recover, restore_cluster, take_from_disk
-from cluster._entrances.admin.backup_setup import Setup, infer_spec
-from cluster._entrances.admin.certificates import make_identities
-from cluster._entrances.admin.disks import member_folders, state_of
-from cluster._entrances.admin.doctor.examine import examine
-from cluster._entrances.admin.session import folder, load_spec, save_spec
-from cluster._entrances.admin.startup import check_before_start
-from cluster._entrances.admin.stored_objects import apply_writes, objects, plan_move, service_subnets
 from cluster._entrances.cli.main import main
 from cluster._kubernetes.addons import ingress, kube_dns
 from cluster._kubernetes.api.kinds import KINDS
@@ -28,6 +19,15 @@ from cluster._kubernetes.api.meta import key_of
 from cluster._kubernetes.apiserver.registry.service_allocator import allocation_keys
 from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX
 from cluster._kubernetes.topology import PORTS, members, workers
+from cluster._library.connection.session import folder, load_spec, save_spec
+from cluster._library.doctor.examine import examine
+from cluster._library.lifecycle.certificates import make_identities
+from cluster._library.lifecycle.startup import check_before_start
+from cluster._library.spec import audit_policy
+from cluster._library.storage.backup import inspect, recover, restore_cluster, take_from_disk
+from cluster._library.storage.backup_setup import Setup, infer_spec
+from cluster._library.storage.disks import member_folders, state_of
+from cluster._library.storage.stored_objects import apply_writes, objects, plan_move, service_subnets
 from cluster._world.proc.disk.disk import ProcDisk
 from cluster._world.proc.layout import Layout
 from cluster._world.wire import pack

@@ -7,8 +7,8 @@ import sysconfig
 import pytest
 
 from cluster._base import compiled
-from cluster._entrances.admin import compiling
 from cluster._entrances.cli.main import main
+from cluster._library.lifecycle import compiling
 
 RECORD = "capstan-1.dist-info/RECORD"
 UV = """#!/bin/sh

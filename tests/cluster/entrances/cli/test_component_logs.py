@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from cluster._entrances.admin.component_logs import ComponentLog
 from cluster._entrances.cli.main import main
+from cluster._library.connection.component_logs import ComponentLog
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.layout import Layout
 

@@ -13,9 +13,9 @@ import yaml
 
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.objects.kinds import BUILT_IN, KindTable, targets
 from cluster._kubernetes.api.apiextensions.custom_kinds import kinds_of
 from cluster._kubernetes.client.client import Client
+from cluster._library.objects.kinds import BUILT_IN, KindTable, targets
 from tests.cluster.entrances.cli.seat import Seat
 from tests.cluster.kubernetes.apiserver.cluster import Cluster, simulate
 from tests.cluster.kubernetes.apiserver.test_customs import definition as plain_definition
@@ -242,7 +242,7 @@ def test_a_definition_that_does_not_come_is_said(tell: Tell, file: Callable[...,
 def test_a_definition_that_is_never_established_is_not_waited_for_for_ever(
     tell: Tell, file: Callable[..., str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("cluster._entrances.admin.objects.kind_resolver.table_of", lambda definitions: BUILT_IN)
+    monkeypatch.setattr("cluster._library.objects.kind_resolver.table_of", lambda definitions: BUILT_IN)
 
     async def story(seat: Seat, client: Client, cluster: Cluster) -> None:
         began = asyncio.get_running_loop().time()

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import addons, boot
-from cluster._entrances.admin.session import save_spec
+from cluster._library.connection.session import save_spec
+from cluster._library.lifecycle import addons, boot
 
 
 def test_a_file_that_has_lost_its_server(tmp_path, monkeypatch):

@@ -1,6 +1,6 @@
 """`doctor` names each fault by its cause, with the command that undoes it."""
 
-from cluster._entrances.admin.doctor.running import check_faults
+from cluster._library.doctor.running import check_faults
 
 
 def test_a_machine_without_any_process_is_powered_off_and_a_single_host_is_killed(tmp_path):

@@ -5,10 +5,10 @@ import json
 import pytest
 
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin.doctor.runtime import check_runtime
-from cluster._entrances.admin.runtime_choice import LOST
-from cluster._entrances.admin.session import save_spec
 from cluster._entrances.cli.main import main
+from cluster._library.connection.session import save_spec
+from cluster._library.doctor.runtime import check_runtime
+from cluster._library.spec.runtime_choice import LOST
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.sandbox import support
 
@@ -87,6 +87,6 @@ def test_nothing_is_said_of_a_cluster_that_runs_no_pods(forbidden, tmp_path, spe
 def test_without_a_cluster_it_says_whether_containers_work(machine, is_said, request, monkeypatch, tmp_path, capsys):
     request.getfixturevalue(machine)
     for check in ("check_limits", "check_interception"):
-        monkeypatch.setattr(f"cluster._entrances.admin.doctor.examine.{check}", lambda *_: [])
+        monkeypatch.setattr(f"cluster._library.doctor.examine.{check}", lambda *_: [])
     main(["-C", str(tmp_path), "doctor"])
     assert ("this machine allows real containers" in capsys.readouterr().out) == is_said

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from cluster._base.config import ClusterSpec, Etcd
-from cluster._entrances.admin.session import save_spec
 from cluster._entrances.cli.faults import _add_counts, _tables
 from cluster._entrances.cli.main import main
 from cluster._experiments.execution.injector import read
 from cluster._experiments.scenario.model import ClusterShape
 from cluster._experiments.scenario.notes import notes
+from cluster._library.connection.session import save_spec
 from cluster._world.container_rules import ContainerClock, KillContainer, VolumeFault
 from cluster._world.faults import Delay, Loss, Partition, Rule, to_data
 from cluster._world.interface import HostStatus
@@ -111,8 +111,10 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
             return SimpleNamespace(list=listed)
 
     world.layout = Layout.of(tmp_path)
-    monkeypatch.setattr("cluster._entrances.admin.running_cluster.Session", Session)
-    monkeypatch.setattr("cluster._entrances.admin.context.LiveContext.store", lambda context: context.session.store())
+    monkeypatch.setattr("cluster._library.connection.running_cluster.Session", Session)
+    monkeypatch.setattr(
+        "cluster._library.connection.context.LiveContext.store", lambda context: context.session.store()
+    )
     return world
 
 

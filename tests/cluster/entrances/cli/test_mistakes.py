@@ -7,7 +7,6 @@ import pytest
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import called_as
-from cluster._entrances.admin.objects.kinds import targets
 from cluster._entrances.cli.command_table import COMMANDS
 from cluster._entrances.cli.main import cli, main
 from cluster._entrances.cli.mistakes import intentions
@@ -15,6 +14,7 @@ from cluster._entrances.cli.mistakes.spelling import meant
 from cluster._entrances.cli.mistakes.wrong_files import Sort
 from cluster._entrances.cli.typed_line import read_line
 from cluster._experiments.scenario.target import or_pod, parse
+from cluster._library.objects.kinds import targets
 
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: web, image: nginx}]}\n"
 FILES = {

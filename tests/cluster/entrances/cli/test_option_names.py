@@ -3,10 +3,10 @@
 import click
 import pytest
 
-from cluster._entrances.admin.federation import request
-from cluster._entrances.admin.option_names import Renamed, shown_names
-from cluster._entrances.admin.options import from_keywords
 from cluster._entrances.cli.main import cli, main
+from cluster._library.federation import request
+from cluster._library.spec.option_names import Renamed, shown_names
+from cluster._library.spec.options import from_keywords
 
 
 def commands(command=cli, path=()):

@@ -9,18 +9,18 @@ import pytest
 from cluster._base.address_plan import INGRESS_SERVICE
 from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import boot
-from cluster._entrances.admin import exposed_ports as exposing
-from cluster._entrances.admin.backup_setup import Setup
-from cluster._entrances.admin.certificates import make_identities
-from cluster._entrances.admin.doctor import runtime
-from cluster._entrances.admin.federation import processes, request
-from cluster._entrances.admin.session import folder, load_spec
-from cluster._entrances.admin.stored_objects import objects
 from cluster._entrances.cli import ways_in
 from cluster._experiments.scenario import reader
 from cluster._kubernetes.addons import ingress
 from cluster._kubernetes.api.meta import key_of
+from cluster._library.connection import exposed_ports as exposing
+from cluster._library.connection.session import folder, load_spec
+from cluster._library.doctor import runtime
+from cluster._library.federation import processes, request
+from cluster._library.lifecycle import boot
+from cluster._library.lifecycle.certificates import make_identities
+from cluster._library.storage.backup_setup import Setup
+from cluster._library.storage.stored_objects import objects
 from cluster._world.proc.netns import support
 from cluster._world.proc.network.blocked_ports import BlockedPort
 from cluster._world.proc.sandbox import support as sandbox

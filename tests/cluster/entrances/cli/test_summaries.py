@@ -7,10 +7,10 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import expanded, listed, ranges
-from cluster._entrances.admin.doctor.finding import summed_up
-from cluster._entrances.admin.doctor.running import check_failures, stopped_hosts
 from cluster._entrances.cli.faults import _links, _tidy
 from cluster._entrances.cli.host_table import host_table
+from cluster._library.doctor.finding import summed_up
+from cluster._library.doctor.running import check_failures, stopped_hosts
 
 PACKS = {"pack-0": {"pid": 7, "boot": 1, "rss": 90e6}, "pack-1": {"pid": 8, "boot": 2, "rss": 50e6}}
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cluster._entrances.admin.objects.three_way_merge import three_way
 from cluster._kubernetes.api.patch import apply
+from cluster._library.objects.three_way_merge import three_way
 
 
 def test_nothing_to_do_is_an_empty_patch() -> None:

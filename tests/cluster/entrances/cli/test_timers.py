@@ -14,10 +14,6 @@ from cluster._base import timers
 from cluster._base.config import PROFILES, ClusterSpec, Member, Timing
 from cluster._base.errors import UsageError
 from cluster._base.timers import DEADLINE, ELECTION, GRACE, HEARTBEAT, LEASE, RETRY, TIMERS, TOLERATION
-from cluster._entrances.admin import boot, options
-from cluster._entrances.admin.backup_setup import Setup
-from cluster._entrances.admin.federation import processes, request
-from cluster._entrances.admin.session import SPEC, SPEC_COPY, load_spec, save_spec
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.context import SIM, cluster_spec
 from cluster._experiments.scenario import reader, writer
@@ -25,6 +21,11 @@ from cluster._experiments.scenario.components import with_components
 from cluster._experiments.scenario.model import Scenario
 from cluster._kubernetes import topology
 from cluster._kubernetes.upstream import programs
+from cluster._library.connection.session import SPEC, SPEC_COPY, load_spec, save_spec
+from cluster._library.federation import processes, request
+from cluster._library.lifecycle import boot
+from cluster._library.spec import options
+from cluster._library.storage.backup_setup import Setup
 
 FAST = PROFILES["fast"]
 ELECTION_TIMERS = {LEASE: "3s", DEADLINE: "2s", RETRY: "200ms"}

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from cluster._entrances.admin.session import API_TIMEOUT
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.session import API_TIMEOUT
 from cluster._world.host import Host
 from cluster._world.rpc import Request, Rpc
 from tests.cluster.entrances.cli.seat import Seat

@@ -3,7 +3,7 @@
 import pytest
 
 from cluster._base.config import ClusterSpec
-from cluster._entrances.admin import runtime_choice
+from cluster._library.spec import runtime_choice
 
 
 @pytest.mark.parametrize(("asked", "warnings"), [(True, 1), (False, 0)])

@@ -9,12 +9,12 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._base.program import program
-from cluster._entrances.admin.objects.kinds import targets
-from cluster._entrances.admin.objects.manifests import load, parse_text
-from cluster._entrances.admin.runs import replaying
 from cluster._entrances.cli.kubectl.generators import generate
 from cluster._entrances.cli.main import main
 from cluster._entrances.cli.output import reference, render_table, to_yaml
+from cluster._library.experiments.runs import replaying
+from cluster._library.objects.kinds import targets
+from cluster._library.objects.manifests import load, parse_text
 
 
 def shown(*words: str) -> list[tuple[str, str]]:

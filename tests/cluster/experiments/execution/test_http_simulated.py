@@ -6,7 +6,6 @@ from dataclasses import replace
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.runs import world_for
 from cluster._experiments.checkers.object_checks import journal_events
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution.runner import simulate
@@ -15,6 +14,7 @@ from cluster._experiments.execution.workloads.http_simulated import SimulatedNet
 from cluster._experiments.report.summary import summary
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.reader import read
+from cluster._library.experiments.runs import world_for
 from tests.cluster.experiments.checkers.runs import run_check
 
 pytestmark = pytest.mark.slow

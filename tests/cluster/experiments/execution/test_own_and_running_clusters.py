@@ -6,13 +6,13 @@ import yaml
 from capstan import Cluster
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import runtime_choice
-from cluster._entrances.admin.scenario_names import with_names
 from cluster._entrances.cli.main import main
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.writer import scenario_to_dict
+from cluster._library.experiments.scenario_names import with_names
+from cluster._library.spec import runtime_choice
 from tests.cluster.experiments.execution.scenarios import NGINX
 
 MESH = """

@@ -11,8 +11,6 @@ import capstan
 from cluster._base.address_plan import AddressPlan
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin import runs
-from cluster._entrances.admin.requirements import check_requirements
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.cluster_setup import check_supported
@@ -21,6 +19,8 @@ from cluster._experiments.execution.workloads.http_request import HttpRequest
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.components import with_pod_network
 from cluster._experiments.scenario.tcp_options import TcpRequest
+from cluster._library.experiments import runs
+from cluster._library.experiments.requirements import check_requirements
 from cluster._survive.command.world import choose_pod_network
 from cluster._world.proc.netns import support
 

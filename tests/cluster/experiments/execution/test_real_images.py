@@ -12,10 +12,10 @@ import yaml
 import capstan
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.requirements import check_requirements
 from cluster._entrances.cli.main import main
 from cluster._experiments.scenario import files, own_client, writer
 from cluster._experiments.scenario.images import required_images
+from cluster._library.experiments.requirements import check_requirements
 from cluster._world.proc.sandbox import support
 from tests.debian_images import Layer, docker_archive
 

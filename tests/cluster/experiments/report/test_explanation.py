@@ -10,7 +10,6 @@ from xml.etree import ElementTree
 import pytest
 
 from cluster._base.framing import encode_frame
-from cluster._entrances.admin.runs import judge
 from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
@@ -25,6 +24,7 @@ from cluster._experiments.report.junit import junit
 from cluster._experiments.report.page import render_report
 from cluster._experiments.report.summary import summary
 from cluster._experiments.scenario.reader import read
+from cluster._library.experiments.runs import judge
 from cluster._world.wire import pack
 from tests.cluster.experiments.report.test_page import read as read_page
 

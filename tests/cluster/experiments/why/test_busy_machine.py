@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from cluster._entrances.admin.doctor.starvation import check_starvation, failovers_by_starvation
 from cluster._experiments.history.effects import Effect
 from cluster._experiments.why.answer import Answer
 from cluster._experiments.why.evidence import Evidence, Fault
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.standing import evidence_of_world
+from cluster._library.doctor.starvation import check_starvation, failovers_by_starvation
 from cluster._world.decisions.overload import QUOTA, STORE_FULL
 from cluster._world.decisions.values import Change, Decision, Earlier, Silence, Started, record
 from cluster._world.journal import Record, frame

@@ -5,7 +5,6 @@ from math import inf
 
 import pytest
 
-from cluster._entrances.admin.why import evidence_in_run
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.report.chains import chains_of
@@ -14,6 +13,7 @@ from cluster._experiments.scenario.model import SteadyState
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.loading import evidence_of_run
 from cluster._experiments.why.suggestions import suggestions
+from cluster._library.explanation.why import evidence_in_run
 from cluster._world.decisions.values import DECISION
 from cluster._world.journal_text import INFO, describe, level_of
 from tests.cluster.experiments.execution.scenarios import CLUSTER, STORE, make_scenario, simulated, step

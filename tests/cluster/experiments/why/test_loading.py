@@ -6,11 +6,11 @@ import pytest
 
 from cluster._base.config import ClusterSpec, Timing
 from cluster._base.errors import StatusError
-from cluster._entrances.admin.evidence import evidence_of_context
-from cluster._entrances.admin.running_cluster import RunningCluster
 from cluster._experiments.execution.injector import undo
 from cluster._experiments.why.standing import evidence_of_world
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.running_cluster import RunningCluster
+from cluster._library.explanation.evidence import evidence_of_context
 from cluster._world.faults import Loss
 from cluster._world.hindrances import Hindrance
 from cluster._world.rpc import Rpc

@@ -9,8 +9,6 @@ import yaml
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import boot, options
-from cluster._entrances.admin.session import save_spec
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.history.run import Meta, ObjectEvent, Run
@@ -22,6 +20,9 @@ from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.explain import Listed, explain, snapshot_of
 from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.topology import placements
+from cluster._library.connection.session import save_spec
+from cluster._library.lifecycle import boot
+from cluster._library.spec import options
 from tests.cluster.kubernetes.scheduler import generated
 from tests.cluster.kubernetes.scheduler.generated import GPU, configuration
 from tests.cluster.kubernetes.scheduler.objects import node, pod

@@ -5,8 +5,6 @@ import pytest
 import capstan
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import options
-from cluster._entrances.admin.session import save_spec
 from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.evidence import link_of, proof_of
@@ -15,6 +13,8 @@ from cluster._experiments.history.run import LinkCount
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.components import with_components
 from cluster._experiments.scenario.semantics import possible_worlds
+from cluster._library.connection.session import save_spec
+from cluster._library.spec import options
 from cluster._world.faults import Delay, DiskFault, Duplicate, KillAfter, Loss, Partition
 
 REACH = Reach({"store-0": "etcd"}, {"store-0": "master-0", "apiserver-0": "master-0", "kubelet-0": "worker-0"})

@@ -10,16 +10,17 @@ import pytest
 import capstan
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import backup, options
-from cluster._entrances.admin.doctor.examine import examine
-from cluster._entrances.admin.doctor.running import _more_space, stopped_hosts
-from cluster._entrances.admin.session import save_spec
 from cluster._entrances.cli.store import commands
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.injector import read
 from cluster._experiments.execution.membership import needs_raft
 from cluster._experiments.execution.nemesis import action, process
 from cluster._experiments.scenario.model import ClusterShape
+from cluster._library.connection.session import save_spec
+from cluster._library.doctor.examine import examine
+from cluster._library.doctor.running import _more_space, stopped_hosts
+from cluster._library.spec import options
+from cluster._library.storage import backup
 from cluster._world.proc.layout import Layout
 from store.client.router import MemberStatus
 

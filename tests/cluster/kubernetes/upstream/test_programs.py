@@ -8,7 +8,6 @@ import pytest
 
 from cluster._base.addresses import host_at, host_ip
 from cluster._base.config import PROFILES, ClusterSpec, parse
-from cluster._entrances.admin.certificates import certificate_requests
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.apiserver.auth.bootstrap_roles import bootstrap_objects
 from cluster._kubernetes.apiserver.auth.defaultroles import rule
@@ -16,6 +15,7 @@ from cluster._kubernetes.apiserver.auth.escalation import uncovered_rules
 from cluster._kubernetes.apiserver.auth.rbac import parse_rule, rules_of
 from cluster._kubernetes.topology import ClusterPaths, placements, upstream_programs
 from cluster._kubernetes.upstream import programs
+from cluster._library.lifecycle.certificates import certificate_requests
 from cluster._world.faults import Partition
 from cluster._world.journal_text import ERROR, INFO, WARNING
 from nodes._network.datapath.routing import End, Router

@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from cluster._entrances.admin import healer
+from cluster._library.injection import healer
 from cluster._world.held_faults.owners import Owner, Sender
 from cluster._world.proc.supervisor.held_faults import SupervisedFaults
 

@@ -1,0 +1,287 @@
+"""The state of a running cluster, and the operations on it that are no part of the public API.
+
+`handle.AsyncCluster` holds a `RunningCluster` privately. Commands, federations and the pytest fixture use it directly.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import tempfile
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import asynccontextmanager, suppress
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Protocol, Self
+
+from cluster._base import compiled
+from cluster._base.config import ClusterSpec
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution.cluster_hosts import ready_timeout, wait_nodes_ready
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import placements, workers
+from cluster._library.connection.context import LiveContext, SimulatedContext
+from cluster._library.connection.session import Session, folder, nearest
+from cluster._library.injection.custody import SharedCustody
+from cluster._library.lifecycle.subfolders import refuse_from_below
+from cluster._library.notices import notice
+from cluster._world.interface import World
+from cluster._world.proc.platform import require_linux
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.injector import Entry, Injector
+    from cluster._experiments.execution.run_log import RunLog
+    from cluster._experiments.scenario.model import Scenario
+    from cluster._library.injection.strike import OnFault
+    from cluster._library.lifecycle import boot
+    from cluster._library.lifecycle.keeper import Keeper
+    from cluster._world.sim import SimWorld
+
+PathLike = str | os.PathLike[str]
+TIMEOUT = 60.0
+"""Seconds for which `wait` waits by default."""
+
+
+class HeldFault(Protocol):
+    """A fault that is healed at the latest when its cluster is closed."""
+
+    async def hits(self) -> int: ...
+
+    async def heal(self) -> None: ...
+
+
+class RunningCluster:
+    """A cluster of processes or a simulated one, with the faults that its user holds and the way in which it ends."""
+
+    def __init__(self, context: RunContext, *, attends: bool = True) -> None:
+        self.context = context
+        context.custody = SharedCustody(context.world, attends=attends)
+        self.faults: list[HeldFault] = []
+        self._started_here = self._closed = False
+        self._keeper: Keeper | None = None
+        self._found_from: Path | None = None
+
+    # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
+
+    @classmethod
+    async def start(cls, where: Path, keeper: Keeper | None, plan: Callable[[Path], Awaitable[boot.Boot]]) -> Self:
+        """Starts a cluster of processes, which `close` stops again."""
+        from cluster._library.lifecycle import boot
+
+        try:
+            await boot.up(where, await plan(where), stop_on_failure=True)
+            cluster = await cls.connect(where.name, where.parent.parent)
+        except BaseException:
+            if keeper is not None:
+                keeper.remove_now()
+            raise
+        cluster.own(keeper)
+        return cluster
+
+    @classmethod
+    async def connect(cls, name: str, directory: PathLike) -> Self:
+        start = Path.cwd() / directory
+        cluster = cls(LiveContext(await Session.at(nearest(name, start), observer=True).__aenter__()))
+        cluster._found_from = start
+        with suppress(UsageError):  # no apiserver runs, but faults can still be injected
+            await cluster.prepare_client()
+        return cluster
+
+    @classmethod
+    async def simulated(cls, world: SimWorld, spec: ClusterSpec) -> Self:
+        """Starts a cluster in a simulated world, and waits until it serves."""
+        cluster = cls(SimulatedContext(world, spec, world.seed))
+        for placed in map(cluster.context.for_this_run, placements(cluster.spec)):
+            await world.start(placed.name, placed.machine, placed.spec)
+        if spec.only:
+            return cluster
+        client = await cluster.prepare_client()
+        await wait_nodes_ready(client, workers(cluster.spec), ready_timeout(cluster.spec, TIMEOUT))
+        await client.with_timeout(TIMEOUT).list("Node")  # without workers, only this shows that the store serves
+        return cluster
+
+    def own(self, keeper: Keeper | None) -> None:
+        """Makes `close` stop the cluster. `keeper` removes a temporary one."""
+        self._started_here, self._keeper = True, keeper
+
+    async def prepare_client(self) -> Client:
+        client = await self.context.client()
+        if self.spec.masters == 1:  # there is no apiserver to fail over to, so a slow one is waited for
+            client.timeout = TIMEOUT / 2
+        return client
+
+    async def close(self) -> None:
+        """Stops a cluster that it owns. In any other, it only heals its own faults."""
+        if self._started_here:
+            await self.down()
+        elif not self._closed:
+            try:
+                if self._is_up():
+                    await self.heal()
+            finally:
+                await self._disconnect()
+
+    def check_may_delete(self, *words: str) -> None:
+        """Raises UsageError if `connect` has found the cluster above its folder. `words` are the command that may."""
+        if self._found_from is not None:
+            refuse_from_below(self.folder, *words, start=self._found_from)
+
+    async def down(self, *, wipe: bool = False) -> None:
+        from cluster._library.lifecycle import boot
+
+        try:
+            if wipe:
+                self.check_may_delete("down", "--wipe")
+        except UsageError:
+            await self.close()  # the caller takes the handle for ended
+            raise
+        try:
+            if not self._closed and self._is_up():
+                with suppress(UsageError, StatusError, OSError):
+                    await self.heal()  # a cordon would outlast the processes, and a crash loop would start new ones
+            await self._disconnect()
+        finally:
+            keeper, self._keeper, self._started_here = self._keeper, None, False
+            if keeper is not None:
+                await asyncio.to_thread(keeper.remove_now)
+            elif self._is_up() or (wipe and isinstance(self.context, LiveContext) and self.folder.exists()):
+                await asyncio.to_thread(boot.stop, self.folder, wipe=wipe)
+
+    def _is_up(self) -> bool:
+        return isinstance(self.context, LiveContext) and self.session.world.layout.is_up()
+
+    def was_stopped(self) -> bool:
+        """Returns whether the processes that it has connected to have ended, and with them all their faults."""
+        return isinstance(self.context, LiveContext) and self.session.world.has_lost_supervisor()
+
+    def is_usable(self) -> bool:
+        return not self._closed and not self.was_stopped()
+
+    async def _disconnect(self) -> None:
+        if not self._closed:
+            with suppress(UsageError, StatusError, OSError):  # the cluster may have been stopped from outside
+                for fault in self.faults:
+                    await fault.hits()
+            self._closed = True
+            if isinstance(self.context, LiveContext):
+                await self.session.__aexit__(None, None, None)
+
+    # ── what it is ───────────────────────────────────────────────────────────────────────────────────────────
+
+    @cached_property
+    def injector(self) -> Injector:
+        """The injector is made late, since it imports every action and the reader of scenarios."""
+        from cluster._experiments.execution.injector import Injector
+
+        return Injector(self.context)
+
+    @property
+    def live(self) -> RunContext:
+        """The context of a cluster that can still be used. Raises UsageError for one that was closed or stopped."""
+        if self._closed:
+            raise UsageError("the cluster was closed", remedy="use it inside of its `with` block", status=1)
+        if self.was_stopped():
+            raise UsageError("the cluster was stopped from outside", remedy="once it is up, connect anew", status=1)
+        return self.context
+
+    @property
+    def session(self) -> Session:
+        if not isinstance(self.context, LiveContext):
+            raise UsageError("a simulated cluster has no files and no address", remedy="start one with `up`")
+        return self.context.session
+
+    @property
+    def session_or_world(self) -> Session | World:
+        """What lists and heals the faults of a cluster that can still be used. A simulated one has no session."""
+        return self.session if isinstance(self.live, LiveContext) else self.live.world
+
+    @property
+    def spec(self) -> ClusterSpec:
+        return self.context.spec
+
+    @property
+    def folder(self) -> Path:
+        return self.session.folder
+
+    @property
+    def directory(self) -> Path:
+        return self.folder.parent.parent
+
+    # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def inject(self, entry: Entry, place: str) -> ActionResult:
+        """Carries out an entry, and leaves its fault in force even when this object is closed."""
+        from cluster._experiments.execution.injector import out_of_reach
+
+        self.live  # noqa: B018  (UsageError if it is closed)
+        result = await self.injector.inject(entry, place)
+        if isinstance(self.context, SimulatedContext):
+            self.context.injected.append(result)
+        warn_of(result, out_of_reach(result.hits))
+        return result
+
+    async def heal(self) -> None:
+        """Heals all of `faults`, the latest first, and then raises the first error if there was one."""
+        errors = []
+        for fault in reversed(self.faults):
+            try:
+                await fault.heal()
+            except (StatusError, UsageError, OSError) as error:
+                errors.append(error)
+        if errors:
+            raise errors[0]
+
+    async def read(self, entry: Entry, lasting: float | str, option: str) -> Scenario:
+        """Returns the scenario that `strike` plays for one entry. Errors about `lasting` call it `option`."""
+        from cluster._library.injection.strike import with_duration
+
+        self.live  # noqa: B018  (UsageError if it is closed)
+        return with_duration(await self.injector.read(entry), lasting, option)
+
+    async def strike(self, scenario: Scenario, seed: int, on_fault: OnFault | None = None) -> RunLog:
+        from cluster._library.injection.strike import strike
+
+        return await strike(self.live, scenario, seed, on_fault)
+
+
+@asynccontextmanager
+async def opened(name: str, seed: int = 0, typed: str = "") -> AsyncIterator[RunningCluster]:
+    """Gives a command the nearest cluster of that name. What the command injects stays in force."""
+    async with Session(name, observer=True) as session:
+        context = LiveContext(session, seed)
+        context.typed = typed
+        yield RunningCluster(context, attends=False)
+
+
+def warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
+    from cluster._experiments.execution.injector import describe_missed
+
+    for line in describe_missed(missed):
+        notice(f"warning: {result.name}: {line}")
+
+
+def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
+    """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
+    from cluster._library.lifecycle.keeper import Keeper
+
+    require_linux()
+    if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
+        raise UsageError(
+            "the first arguments are a name and a directory", place="up", remedy="up(masters=3, workers=2)"
+        )
+    if name is not None or directory is not None:
+        return folder("dev" if name is None else name, Path(directory or ".")), None
+    top = Path(tempfile.mkdtemp(prefix="capstan-"))
+    return folder("dev", top), Keeper(folder("dev", top), top)
+
+
+async def plan_boot(where: Path, flags: Mapping[str, Any]) -> boot.Boot:
+    from cluster._library.lifecycle import boot
+
+    try:
+        return boot.plan(where, flags)
+    except compiled.PlainCoresNeeded:
+        remedy = f"run this program without {compiled.VARIABLE}={compiled.COMPILED}"
+        raise UsageError("your own components need plain cores", place="replace", remedy=remedy) from None

@@ -1,0 +1,41 @@
+"""Checks whether a cluster's pods get containers, and says what would give them some."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from cluster._base.config import ClusterSpec
+from cluster._library.connection.session import suggest
+from cluster._library.doctor.finding import Finding
+from cluster._library.spec.runtime_choice import LOST
+from cluster._world.proc.netns import support as private
+from cluster._world.proc.sandbox import support
+
+
+def check_namespaces() -> Iterator[Finding]:
+    """Warns if a new cluster would fall back to the runtime `process`."""
+    if why := support.unavailable():
+        problem = f"namespaces are forbidden ({why}), so a new cluster gets the runtime `process`"
+        yield Finding("warning", "runtime", problem, support.remedy(), LOST)
+
+
+def check_runtime(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
+    """Reports a cluster whose pods get no containers. `doctor` repairs none of these findings, because the kernel's
+    settings and the cluster's runtime are the user's decisions."""
+    if spec.runtime == "simulated":
+        return
+    why = support.unavailable()
+    if spec.addresses.private:  # no other runtime can help it
+        if why := private.unavailable():
+            problem = f"the cluster has the pod network `private`, which this machine does not allow: {why}"
+            yield Finding("error", "runtime", problem, private.remedy())
+    elif spec.runtime == "container" and why:
+        problem = f"the cluster has the runtime `container`, but namespaces are forbidden ({why})"
+        remedy = f"{support.remedy()}; or {suggest(where, 'up --runtime process')}: {LOST}"
+        yield Finding("error", "runtime", problem, remedy)
+    elif spec.runtime == "process" and spec.workers:
+        machine = f"namespaces are forbidden ({why})" if why else "this machine allows containers"
+        move = f"{suggest(where, 'down')}, then {suggest(where, 'up --runtime container')}"
+        remedy = f"{support.remedy()}; after that {move}" if why else move
+        yield Finding("warning", "runtime", f"the cluster has the runtime `process`; {machine}", remedy, LOST)

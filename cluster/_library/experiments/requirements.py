@@ -1,0 +1,105 @@
+"""Compares what a scenario needs with what this machine has, before anything of its run is started or written."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from cluster._base.config import ClusterSpec
+from cluster._base.errors import UsageError
+from cluster._base.libraries import install_command
+from cluster._base.program import command_line
+from cluster._base.state_search import find_images
+from cluster._containers.images.catalogue import CATALOGUE
+from cluster._containers.images.reference import Reference
+from cluster._containers.images.registry import REGISTRY, Registry
+from cluster._experiments.execution import helm
+from cluster._experiments.execution.context import RunEnvironment, cluster_spec
+from cluster._experiments.scenario.images import named_images, required_images
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.own_client import missing_extras
+from cluster._kubernetes.topology import upstream_programs
+from cluster._library.connection.session import load_spec
+from cluster._library.experiments.pod_network_choice import require_private_network
+from cluster._world.proc.programs import check_programs
+
+
+def with_own_images(scenario: Scenario) -> Scenario:
+    """Returns the scenario with the built-in names that the images at hand have.
+
+    The simulator reads no image, so the verdict has to say where it took one of these for the built-in one."""
+    names = {reference.name for reference in Registry(find_images()).references()}
+    return replace(scenario, own_images=tuple(sorted(names & CATALOGUE.keys())))
+
+
+def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
+    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a program, a real image,
+    its pod network or the library of a ready client. `cluster` is the folder of the running cluster in which it will
+    run, if it gets none of its own."""
+    helm.refuse_impossible(scenario)
+    if cluster is None:
+        spec = cluster_spec(scenario, RunEnvironment("proc"))
+        check_programs(upstream_programs(spec).values())
+        _check_pod_network(spec, scenario.place)
+    state = find_images().parent if cluster is None else cluster.absolute().parent
+    folder = None if state.parent == Path.cwd() else state.parent
+    registry = Registry(state / REGISTRY)
+    images = _missing_images(scenario, cluster, registry) if scenario.real_images else []
+    needs = [f"the real image{'s' * (len(images) > 1)} {', '.join(images)}"] if images else []
+    commands = [_command_for(image, registry, folder) for image in images]
+    if extras := missing_extras(scenario):
+        needs.append(f"the extra{'s' * (len(extras) > 1)} {', '.join(extras)} for its clients")
+        commands.append(install_command(extras))
+    if needs:
+        remedy = "\n    ".join(["run this first:", *commands])
+        raise UsageError(f"this scenario needs {' and '.join(needs)}", place=scenario.place, remedy=remedy)
+
+
+def _command_for(image: str, registry: Registry, folder: Path | None) -> str:
+    """An image that the user has built on a built-in base is in no registry, so its base has to be pulled."""
+    built = registry.find(Reference.parse(image))
+    if built is None:
+        return command_line("image", "pull", image, folder=folder)
+    return f"{command_line('image', 'pull', built.config.base, folder=folder)}  # and then build {image} again"
+
+
+def _check_pod_network(spec: ClusterSpec, place: str) -> None:
+    if spec.addresses.private and spec.pack:
+        remedy = "give it `cluster: {pack: 0}`, or give --pod-network loopback"
+        raise UsageError("packed workers cannot have the pod network private", place=place, remedy=remedy)
+    if spec.addresses.private:
+        require_private_network(place)
+
+
+def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry) -> list[str]:
+    if cluster is None and not named_images(scenario) and not scenario.shape.charts:
+        remedy = "name the manifests under cluster.objects or with -f, name a cluster with --cluster, or leave it out"
+        raise UsageError("`realImages` is set, but the scenario names no image", place=scenario.place, remedy=remedy)
+    _check_runtime(scenario, cluster)
+    if cluster is not None and load_spec(cluster).pull:
+        return []
+    return [image for image in required_images(scenario) if not _is_real(image, registry, scenario)]
+
+
+def _check_runtime(scenario: Scenario, cluster: Path | None) -> None:
+    from cluster._world.proc.sandbox import support
+
+    text = "this scenario needs real images, which do not run"
+    if cluster is not None:
+        if (runtime := load_spec(cluster).runtime) != "container":
+            remedy = "use a cluster with the runtime container, or a new one (without --cluster)"
+            raise UsageError(f"{text} with the runtime {runtime}", place=scenario.place, remedy=remedy)
+    elif cluster_spec(scenario, RunEnvironment("proc")).pack:
+        raise UsageError(f"{text} on packed workers", place=scenario.place, remedy="cluster: {pack: 0}")
+    elif why := support.unavailable():
+        text = f"{text} where namespaces are forbidden ({why})"
+        raise UsageError(text, place=scenario.place, remedy=support.remedy())
+
+
+def _is_real(image: str, registry: Registry, scenario: Scenario) -> bool:
+    try:
+        reference = Reference.parse(image)
+    except UsageError as error:
+        raise UsageError(f"{image!r} is no name of an image", place=scenario.place, remedy=error.remedy) from None
+    found = registry.find(reference)
+    return found is not None and bool(found.config.layers)

@@ -1,0 +1,151 @@
+"""Faults on a running cluster follow one rule: each has an ID, is listed, and ends when its time is over or on `heal`.
+
+Its world keeps the list (`cluster/_world/held_faults`), and `custody.py` puts faults there.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Iterator, Sequence
+from random import Random
+
+from cluster._base.cluster_names import split
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.name_ranges import listed
+from cluster._base.units import format_duration
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.cordons import lift
+from cluster._experiments.execution.named_faults import UNDO_TIMEOUT, keeps_list
+from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._library.connection.context import LiveContext
+from cluster._library.connection.session import Session, hides_faults
+from cluster._library.injection.fault_list import Row, spec_of
+from cluster._world.held_faults.listing import by_fault, faults_in
+from cluster._world.interface import World
+
+
+def joint_id(result: ActionResult) -> str:
+    """Returns the ID for a lasting fault that is just several rules, such as f1-f5, or "" for any other."""
+    is_several = len(result.rules) > 1 and result.undo is not None and not result.id
+    return f"{result.rules[0]}-{result.rules[-1]}" if is_several else ""
+
+
+async def check_can_expire(world: World) -> None:
+    """Raises UsageError if nothing would end a fault of hosts after the command has returned."""
+    if not await keeps_list(world):
+        raise UsageError("an earlier release has started this cluster", place="--for", remedy="run `down`, then `up`")
+
+
+def lasts_no_time(option: str) -> UsageError:
+    return UsageError(
+        "a fault must last longer than 0s", place=option, remedy="such as 5s; without it, it lasts until healed"
+    )
+
+
+def new_seed() -> int:
+    """Draws the seed of one strike. With the same one, a second `flip` would repair the first."""
+    return Random().randrange(1_000_000)
+
+
+def describe(row: Row) -> str:
+    """Says what a fault that is no rule does, without its targets."""
+    if "offset" not in row:
+        return str(row["type"])
+    if spec_of(row).holds == "skewed":
+        return f"clock {'-' if row['offset'] < 0 else '+'}{format_duration(abs(row['offset']))}"
+    return f"clock at {row['rate']:g} times true time"
+
+
+def _world_of(cluster: Session | World) -> World:
+    """A cluster of processes is given as its session, and a simulated one, which has none, as its world."""
+    return cluster.world if isinstance(cluster, Session) else cluster
+
+
+def refuse_in_gym(cluster: Session | World) -> None:
+    if isinstance(cluster, Session) and hides_faults(cluster.folder):
+        raise UsageError("faults are hidden during a round of the gym", remedy="`gym give-up` ends it", status=1)
+
+
+async def heal_by_id(cluster: Session | World, ids: Sequence[str]) -> None:
+    """Ends the faults with these IDs. Raises UsageError, and ends none, if one of them is not in force."""
+    status = await _world_of(cluster).call("status")
+    rows = {row["id"]: row for row in status["rules"]} | {id: {"id": id} for id in by_fault(status["rules"])}
+    if any(id not in rows for id in ids):
+        refuse_in_gym(cluster)
+        rows |= {row["id"]: row for row in status.get("held", ())}
+    if missing := [id for id in ids if id not in rows]:
+        raise not_in_force(missing[0], list(by_fault(faults_in(status))))
+    for id in ids:
+        await heal_row(cluster, rows[id])
+
+
+def not_in_force(id: str, ids: Sequence[str]) -> UsageError:
+    remedy = "`heal --all` ends all" if id == "all" else f"one of {listed(ids)}" if ids else "there is none at all"
+    return UsageError(f"no fault {id!r} is in force", remedy=remedy, status=1)
+
+
+async def heal_row(cluster: Session | World, row: Row) -> None:
+    """Ends a listed fault, also one that needs a client and whose own client has been killed."""
+    spec = spec_of(row)
+    is_orphan = spec.is_stored and not row["attended"]
+    if is_orphan:
+        assert isinstance(cluster, Session)  # a simulated cluster ends with its only client
+        async with asyncio.timeout(UNDO_TIMEOUT):
+            await (_end_alarm if spec.holds == "alarmed" else _end_cordon)(cluster, row)
+    await _world_of(cluster).call("heal", id=row["id"], undone=is_orphan)
+
+
+def _places(session: Session, row: Row) -> Iterator[tuple[RunContext, str]]:
+    """Yields the context and the plain name of each target, except those in a cluster that has left the federation."""
+    hub = LiveContext(session)
+    for cluster, name in map(split, row["src"]):
+        if not cluster or cluster in hub.member_names:
+            yield hub.in_cluster(cluster), name
+
+
+async def _end_alarm(session: Session, row: Row) -> None:
+    from cluster._experiments.execution.nemesis.store import clear_alarm
+
+    for context, _ in _places(session, row):
+        await clear_alarm(context)
+
+
+async def _end_cordon(session: Session, row: Row) -> None:
+    from cluster._experiments.execution.nemesis.machine import uncordon
+
+    for context, name in _places(session, row):
+        if "holder" in row:
+            await uncordon(context, [name], row["holder"])
+        elif name in context.workers:  # an earlier release has begun the fault, and has not noted whose cordon it is
+            await lift(await context.client(), name)
+
+
+async def heal_everything(cluster: Session | World) -> Sequence[str]:
+    """Ends all faults, and boots the hosts that have ended by themselves. Returns the faults' IDs and those hosts.
+
+    A fault that cannot be ended does not keep the others in force. Its error is raised at the end."""
+    refuse_in_gym(cluster)
+    world, errors = _world_of(cluster), list[Exception]()
+    status, hosts = await world.call("status"), await world.host_statuses()
+
+    async def attempt(work: Awaitable[object]) -> None:
+        try:
+            await work
+        except (StatusError, UsageError, OSError) as error:
+            errors.append(error)
+
+    rows = faults_in(status)
+    held = {name for row in rows for name in row.get("hosts", ())}
+    ended = [name for name, host in hosts.items() if host.state == "down" and name not in held]
+    for row in rows:
+        if not spec_of(row).is_stored:
+            await attempt(heal_row(cluster, row))
+    for name in ended:
+        await attempt(world.call("revive", name=name))
+    # These come last, because they need the API. A cordon cannot end before the alarm, which refuses its write.
+    stored = [row for row in rows if spec_of(row).is_stored]
+    for row in sorted(stored, key=lambda row: spec_of(row).holds != "alarmed"):
+        await attempt(heal_row(cluster, row))
+    if errors:
+        raise errors[0]
+    return [*by_fault(rows), *ended]

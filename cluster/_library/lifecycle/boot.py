@@ -1,0 +1,392 @@
+"""Starts and stops clusters of processes: the one boot sequence of `up`, the tour, the gym and the Python API."""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import os
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, replace
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from cluster._base import compiled
+from cluster._base.address_plan import LOOPBACK
+from cluster._base.addresses import BALANCER, machine_ip
+from cluster._base.config import REPAIRED_RAFTOS, ClusterSpec
+from cluster._base.errors import StatusError, UsageError
+from cluster._containers.images.registry import REGISTRY
+from cluster._experiments.execution.cluster_hosts import ready_timeout, wait_controllers, wait_nodes_ready
+from cluster._experiments.execution.context import RunEnvironment
+from cluster._kubernetes.api.meta import name_of, parse_time
+from cluster._kubernetes.topology import (
+    ENGINE_MODULES,
+    FEDERATION,
+    MODULES,
+    OWN_HOST,
+    PORTS,
+    ClusterPaths,
+    Placement,
+    masters,
+    placements,
+    store_machines,
+    upstream_programs,
+    workers,
+)
+from cluster._library.connection.session import (
+    CLIENT_MACHINE,
+    SPEC,
+    Session,
+    has_run,
+    load_members,
+    load_spec,
+    save_spec,
+    suggest,
+)
+from cluster._library.doctor import running
+from cluster._library.doctor.folder import check_audit_policy, check_spec, former_pod_network
+from cluster._library.lifecycle import startup
+from cluster._library.lifecycle.addons import install_dns, install_or_warn
+from cluster._library.lifecycle.certificates import DAYS, PKI, make_identities
+from cluster._library.lifecycle.subfolders import prepare_for_new
+from cluster._library.lifecycle.whereabouts import remember
+from cluster._library.notices import notice
+from cluster._library.spec import audit_policy, options
+from cluster._library.spec.etcd import check_reachable
+from cluster._library.spec.packs import count_processes, describe_packs
+from cluster._library.spec.store_options import describe_repairs
+from cluster._world.proc.launch import clear_up, down, end_orphans, is_running, launch
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.programs import check_programs
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.retention import JOURNAL_FILE_BYTES
+from cluster._world.proc.supervisor.registry import ProcConfig
+from cluster._world.proc.supervisor.template import Template
+from cluster._world.proc.world import ProcWorld
+from store.engines import engine
+
+BOOT_LIMIT = 60.0
+"""Timeout, in seconds, of waiting for Ready nodes."""
+SLOW_BOOT = 3.0
+"""Seconds after which `up` reads the members' disks, to see whether it waits in vain."""
+STATUS_TIMEOUT = 2.0
+"""Seconds that `status` waits for a member or an apiserver, if no other gives the answer."""
+
+
+@dataclass(frozen=True, slots=True)
+class Boot:
+    """How a cluster is to be started. `audit`: the new audit policy, {} for none, None to keep the one there is."""
+
+    spec: ClusterSpec
+    audit: dict[str, Any] | None = None
+    cert_days: int = DAYS
+    log_level: str = "info"
+    wait: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class Booted:
+    """`started` and `ready` are readings of the monotonic clock: when all processes ran, and when the boot was over."""
+
+    processes: int
+    started: float
+    ready: float
+
+
+def plan(where: Path, given: Mapping[str, Any]) -> Boot:
+    """Completes the given options of `up` with those that the cluster had, or the defaults. Raises UsageError."""
+    Layout.of(where).refuse_member("does not start alone", "federation up")
+    if is_hub(where):
+        text = f"{where.name!r} is the hub of a federation"
+        raise UsageError(text, remedy=f"start it with {suggest(where, 'federation up')}, or take another name")
+    return plan_from_flags(where, given)
+
+
+def is_hub(where: Path) -> bool:
+    try:
+        return (where / SPEC).exists() and load_spec(where).federation is not None
+    except UsageError:  # the file is damaged
+        return bool(Layout.of(where).members())
+
+
+def plan_from_flags(where: Path, given: Mapping[str, Any]) -> Boot:
+    flags = options.defaults() | dict(given)
+    rest = [flags.pop(name) for name in ("audit_policy", "cert_days", "log_level", "wait")]
+    policy = audit_policy.read(rest[0])
+    if end_orphans(Layout.of(where)):
+        notice(f"warning: ended the processes of an earlier cluster {where.name!r}, whose folder was deleted")
+    if (where / SPEC).exists() or (has_run(where) and not _replace_lost_spec(where, given)):
+        startup.report(check_spec(where))
+    spec = options.make_spec(where, **options.with_saved_flags(where, flags, list(given)))
+    return Boot(spec, policy, *rest[1:])
+
+
+def _replace_lost_spec(where: Path, given: Mapping[str, Any]) -> bool:
+    """Returns whether the options say all that the cluster's data depends on."""
+    is_same = former_pod_network(where) in ("", given.get("pod_network", LOOPBACK))
+    return is_same and {"masters", "workers", "subnet"} <= given.keys()
+
+
+async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Booted:
+    """Checks that the cluster can start, starts it, waits for its nodes and installs its add-ons. Raises UsageError;
+    processes that have started by then go on for `doctor` to look at, unless `stop_on_failure` is set."""
+    spec, stamp = boot.spec, time.time()
+    await check(where, boot)
+    world, placed = await start_cluster(spec, where, boot.audit, boot.cert_days, boot.log_level)
+    started = time.monotonic()
+    try:
+        await world.close()
+        async with Session.at(where) as session:
+            await complete(session, [p.name for p in placed], stamp, wait=boot.wait)
+    except BaseException:
+        if stop_on_failure and is_running(Layout.of(where)):
+            down(where)
+        raise
+    return Booted(count_processes(spec, placed), started, time.monotonic())
+
+
+async def check(where: Path, boot: Boot) -> None:
+    """Raises UsageError if the cluster cannot start, and prints what its user should know."""
+    spec = boot.spec
+    check_programs(upstream_programs(spec).values())
+    if spec.pack:
+        notice(describe_packs(spec))
+    if warning := engine(spec.engine).warning:
+        notice(f"warning: {warning}")
+    if spec.engine == REPAIRED_RAFTOS:
+        notice(describe_repairs(spec))
+    if spec.etcd is not None:
+        await check_reachable(spec.etcd, fresh=not (where / SPEC).exists() and not has_run(where))
+    if not is_running(Layout.of(where)):  # else starting says so
+        await startup.check_before_start(where, spec)
+        startup.report(check_audit_policy(where) if boot.audit is None else ())
+
+
+async def complete(session: Session, hosts: list[str], stamp: float, *, wait: bool = True) -> None:
+    """Waits for hosts that were started after the wall time `stamp` and for the nodes, and installs the add-ons."""
+    await startup.wait_started(session, hosts)
+    if session.spec.only:
+        return
+    if session.spec.addons:
+        await session.client()  # once, before two tasks use it
+    # The add-ons' pods are made while the nodes register, and start as soon as one is Ready.
+    installing = asyncio.create_task(_install_addons(session))
+    try:
+        if wait:
+            await _wait_booted(session, hosts, stamp)
+        await installing
+    finally:
+        installing.cancel()
+
+
+async def _install_addons(session: Session) -> None:
+    spec = session.spec
+    if spec.dns and spec.runtime != "simulated" and spec.federation is None:  # a hub's option is for its members
+        await install_dns(await session.client(), spec)
+    if spec.ingress:
+        from cluster._kubernetes.addons import ingress
+
+        await install_or_warn(await session.client(), ingress.NAME, ingress.objects(spec))
+
+
+def stop(where: Path, *, wipe: bool = False) -> None:
+    """Ends every process of a cluster; `wipe` deletes its files too. Raises UsageError if there is nothing to do."""
+    Layout.of(where).refuse_member("does not stop alone", "federation down")
+    if not is_running(Layout.of(where)):
+        if not _is_cluster(where):
+            raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)
+        if not wipe:
+            Layout.of(where).refuse_newer()
+            clear_up(Layout.of(where))
+            remedy = f"{suggest(where, 'down --wipe')} deletes its files"
+            raise UsageError(f"cluster {where.name!r} is down already", remedy=remedy, status=1)
+    down(where, wipe=wipe)
+
+
+def _is_cluster(where: Path) -> bool:
+    """Other folders beside those of clusters hold runs and reports."""
+    names = set(os.listdir(where)) if where.is_dir() else None
+    return names is not None and (not names or not names.isdisjoint((SPEC, "VERSION", "lock", "data", PKI)))
+
+
+@cache
+def _template() -> Template:
+    template = Template("cluster._kubernetes.preloading:prepare")
+    atexit.register(template.close)
+    return template
+
+
+@contextmanager
+def temporary_processes(where: Path, config: ProcConfig, *, is_one_of_many: bool = False) -> Iterator[ProcWorld]:
+    """Gives an experiment a supervisor without hosts, and removes it with its folder however the experiment ends.
+
+    A process that makes many experiments forks their clusters from one template, which lasts as long as it does."""
+    try:
+        yield launch(where, config, cores=_cores(), template=_template() if is_one_of_many else None)
+    finally:
+        if where.exists():
+            down(where, wipe=True)
+
+
+def _cores(*, replaced: bool = False) -> str:
+    """Returns the cores for a cluster's processes. They may be compiled ones although this program's are not."""
+    possible = not replaced and (compiled.in_use() or not compiled.obstacle())
+    return os.environ.get(compiled.VARIABLE) or (compiled.COMPILED if possible else compiled.PLAIN)
+
+
+def endpoint(spec: ClusterSpec, placement: Placement) -> tuple[str, int]:
+    return machine_ip(spec.subnet, placement.machine), PORTS[placement.component]
+
+
+def proc_config(spec: ClusterSpec) -> ProcConfig:
+    """Machines, addresses and ports, for the supervisor."""
+    machines = {m: machine_ip(spec.subnet, m) for m in (*masters(spec), *workers(spec), *store_machines(spec).values())}
+    machines[BALANCER] = machine_ip(spec.subnet, BALANCER)
+    machines[CLIENT_MACHINE] = f"127.{spec.subnet}.255.1"
+    first = {
+        endpoint(spec, p): p for p in reversed(placements(spec)) if p.component in PORTS
+    }  # an added host, and a second member on a machine, get any free port
+    placed = list(reversed(first.values()))
+    ports = {p.name: PORTS[p.component] for p in placed}
+    places = {p.name: p.machine for p in placed}
+    preload = (
+        *MODULES,
+        *ENGINE_MODULES.get(spec.engine, ()),
+        *([OWN_HOST.partition(":")[0]] if spec.added else ()),
+        *(["cluster._kubernetes.upstream.hosts"] * bool(upstream_programs(spec))),
+    )
+    return ProcConfig(
+        preload=preload if spec.federation is None else (*preload, FEDERATION),
+        machines=machines,
+        ports=ports,
+        places=places,
+        subnet=spec.subnet,
+        curve=spec.bus_curve,
+        tracked_volumes=spec.track_volumes,
+        private_network=spec.addresses.private,
+        member_ranges=spec.member_ranges,
+        pack=spec.pack,
+        batch=bool(spec.pack) and spec.profile == "kubernetes",
+    )
+
+
+async def start_cluster(
+    spec: ClusterSpec, where: Path, audit: dict[str, Any] | None = None, days: int = DAYS, log_level: str = "info"
+) -> tuple[ProcWorld, list[Placement]]:
+    """Start every process; returns before the nodes are Ready. Nothing is left running if that fails. `audit`: the new
+    audit policy, {} for none, None to keep the one there is. `days`: until new certificates expire."""
+    world = launch_supervisor(spec, where, log_level)
+    try:
+        save_spec(where, spec)
+        audit_policy.save_policy(where, audit)
+        make_identities(where, spec, days)
+        placed = placements(spec, folders(where, world))
+        await asyncio.gather(*(world.start(p.name, p.machine, p.spec) for p in placed))
+    except BaseException:
+        await world.close()
+        down(where)
+        raise
+    return world, placed
+
+
+def launch_supervisor(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
+    """Start the supervisor, without hosts. The cluster's folder is removed again if that fails and it was new."""
+    new = not where.exists()
+    config = replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
+    prepare_for_new(where)
+    try:
+        world = launch(where, config, cores=_cores(replaced=spec.runs_own_code))
+    except (UsageError, OSError):
+        if new:
+            remove_tree(where)
+        raise
+    remember(where)
+    return world
+
+
+async def attach(world: ProcWorld, where: Path, spec: ClusterSpec) -> None:
+    """Makes the cluster in `where` a member of a hub's world, with the addresses that it would have alone."""
+    await world.call("attach", folder=str(where), config=asdict(proc_config(spec)))
+
+
+def folders(where: Path, world: ProcWorld) -> ClusterPaths:
+    return replace(worker_folders(where, world), audit=audit_policy.load_policy(where))
+
+
+def worker_folders(where: Path, world: ProcWorld) -> ClusterPaths:
+    """Returns the paths without the audit policy, which only masters need."""
+    containers = str(where / "containers"), str(world.layout.containers)
+    return ClusterPaths(*containers, str(where / PKI), registry=str(where.parent / REGISTRY))
+
+
+def member_environments(hub: Path, world: ProcWorld) -> dict[str, RunEnvironment]:
+    """Returns where each member of a running federation is. A single cluster has none."""
+    return {
+        name: RunEnvironment("proc", spec, worker_folders(hub.parent / name, world), spec.subnet)
+        for name, spec in load_members(hub).items()
+    }
+
+
+def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec, *, helm: bool = False) -> ClusterPaths:
+    """The cluster of a run serves HTTPS only if helm, the pods of an add-on or Kubernetes' own programs need it."""
+    if not (helm or (spec.dns and spec.federation is None) or spec.ingress or upstream_programs(spec)):
+        return replace(folders(where, world), pki="")
+    make_identities(where, spec)
+    return folders(where, world)
+
+
+async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMIT) -> None:
+    """Returns when these nodes are Ready and can get pods. Raises UsageError, with where to look, if they are not Ready
+    within `limit` seconds."""
+    try:
+        await wait_nodes_ready(await session.client(), want, ready_timeout(session.spec, limit))
+        await wait_controllers(await session.client(), session.spec)
+    except TimeoutError as error:
+        logs = f"see {suggest(session.folder, 'doctor')} and the logs in {session.folder / 'log'}"
+        raise UsageError(str(error), remedy=logs, status=1) from None
+
+
+async def wait_renewed(session: Session, nodes: list[str], stamp: float, limit: float = BOOT_LIMIT) -> None:
+    """Return when the kubelets of stored nodes have renewed their Leases since `stamp`: before that, a node's condition
+    Ready is from the time before `down`."""
+    client = await session.client()
+    end = time.monotonic() + ready_timeout(session.spec, limit)
+    while time.monotonic() < end:
+        try:
+            listed = await client.list("Lease", "kube-node-lease")
+        except StatusError:  # no apiserver serves yet
+            await asyncio.sleep(0.05)
+            continue
+        leases = {name_of(o): o for o in listed["items"]}
+        known = [leases[node] for node in nodes if node in leases]
+        if all(parse_time(lease["spec"].get("renewTime") or "1970-01-01T00:00:00Z") >= stamp for lease in known):
+            return
+        await asyncio.sleep(0.05)
+
+
+async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None:
+    """Until the nodes are Ready, or it is certain that they will not be."""
+
+    async def ready() -> None:
+        await wait_renewed(session, workers(session.spec), stamp)
+        await wait_ready(session, workers(session.spec))
+
+    waiting, surveyed = asyncio.create_task(ready()), False
+    try:
+        while not (await asyncio.wait((waiting,), timeout=SLOW_BOOT))[0]:
+            await startup.wait_started(session, hosts)
+            if not surveyed:
+                surveyed = True
+                found = await startup.disk_findings(session.world.layout, session.spec)
+                startup.report(finding for finding in found if finding.level == "error")
+        waiting.result()
+    finally:
+        waiting.cancel()
+    await startup.wait_started(session, hosts)
+    for finding in await running.check_unreadable(
+        session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT
+    ):
+        notice(f"warning: {finding}")

@@ -1,0 +1,94 @@
+"""Whether a cluster can start, and whether processes have started: the quick part of `doctor`."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from cluster._base.backoff import Backoff
+from cluster._base.config import OWN_KEY_SPACE, ClusterSpec
+from cluster._base.errors import UsageError
+from cluster._kubernetes.topology import members, upstream_programs
+from cluster._library.connection.session import SPEC, Session, has_run, save_spec, suggest
+from cluster._library.doctor.finding import Finding, some
+from cluster._library.notices import notice
+from cluster._world.proc.child import BEGUN, LISTENING, RECOVERED
+from cluster._world.proc.layout import Layout
+
+START_LIMIT = 60.0
+"""Seconds after which a command stops waiting for a process that has neither started nor ended."""
+LOOKS = Backoff(0.005, 0.1)
+
+
+def report(findings: Iterable[Finding]) -> None:
+    """Print warnings; UsageError for the first error."""
+    for finding in findings:
+        if finding.level == "error":
+            raise UsageError(str(finding), status=1)
+        notice(f"warning: {finding}")
+
+
+async def check_before_start(where: Path, spec: ClusterSpec) -> None:
+    """Reads the members' logs only if one of them has none, or data/ has the folder of a member that is not listed."""
+    from cluster._library.doctor import folder, keys, machine
+
+    layout = Layout.of(where)
+    report(folder.check_writable(layout))
+    layout.check_version()
+    report([*machine.check_ports(spec), *machine.check_limits(spec), *keys.check_keys(where, spec)])
+    logs = {path.parent.parent.name for path in layout.root.glob("data/store-*/wal/*")}
+    if has_run(where) and logs != set(members(spec)):
+        found = await disk_findings(layout, spec)
+        if any(each.level == "error" and each.fix for each in found) and not (layout.root / SPEC).exists():
+            save_spec(where, spec)  # `up` was to make the lost file again, and `doctor --fix` needs one to correct
+        report(found)
+
+
+async def disk_findings(layout: Layout, spec: ClusterSpec) -> list[Finding]:
+    """Errors only if the members that `up` starts are no majority: all else can wait until the cluster is up."""
+    if spec.engine != "raft":
+        return []
+    from cluster._library.doctor.members import check_disks
+    from cluster._library.doctor.membership import can_elect, check_membership
+    from cluster._library.storage.disks import take_census
+
+    census = await take_census(layout, spec)
+    found = [*check_membership(layout, spec, census), *check_disks(layout, census.survey)]
+    return [replace(each, level="warning") for each in found] if can_elect(spec, census.survey) else found
+
+
+def _last_step(spec: ClusterSpec, host: str) -> str:
+    component = host.rpartition("-")[0]
+    if component == "store" and spec.engine in (*OWN_KEY_SPACE, "eventual"):
+        return RECOVERED
+    return LISTENING if component in ("apiserver", "balancer") or host in upstream_programs(spec) else BEGUN
+
+
+async def wait_started(session: Session, names: Sequence[str]) -> None:
+    """Until each of these hosts has read its disk and bound its ports. UsageError with the reason of one that has ended
+    by itself; one that is slow has not failed."""
+    end = time.monotonic() + START_LIMIT
+    for delay in LOOKS.delays():
+        known = await session.world.call("hosts")
+        # The supervisor of an earlier release does not say how far they are.
+        hosts = {name: known[name] for name in names if "reached" in known.get(name, {})}
+        late = [
+            name
+            for name, host in hosts.items()
+            if host["state"] in ("starting", "running") and _last_step(session.spec, name) not in host["reached"]
+        ]
+        if not late or time.monotonic() > end:
+            break
+        await asyncio.sleep(delay)
+    if ended := [name for name, host in hosts.items() if host["state"] == "exited"]:
+        others = f" (nor did {some(ended[1:])})" if ended[1:] else ""
+        remedy = f"the other processes go on; see {suggest(session.folder, 'doctor')}"
+        problem = f"{ended[0]} did not start{others}: {hosts[ended[0]]['reason']}"
+        if "\n" in problem:  # the last of a lab's five lines is a command
+            raise UsageError(f"{problem}\n{remedy}", status=1)
+        raise UsageError(problem, remedy=remedy, status=1)
+    if late:
+        notice(f"warning: still starting after {START_LIMIT:g} s: {some(late)}")

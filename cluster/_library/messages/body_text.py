@@ -1,0 +1,61 @@
+"""The one way from the packed body of a message to a text that may be shown."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from cluster._experiments.history.secret_places import PublicText
+from cluster._experiments.history.secret_values import Secrets
+from cluster._library.messages.decoding import decoded
+from cluster._world.wire import unpack
+
+_OPAQUE = (
+    *(f"kubelet.{name}" for name in ("logs", "exec", "session", "portforward", "recovery")),
+    "store.backup.read",
+    "raftos.",
+)
+"""These kinds carry what users and other programs have written, in which no rule could find every secret."""
+_LONGEST_TEXT = 4096
+"""A longer text is a file rather than a field, and is shown as its size."""
+NOT_SEARCHED = "(left out: it may quote a Secret, and the Secrets could not be read yet)"
+
+
+def body_text(kind: str, packed: bytes, secrets: Secrets | None) -> str:
+    """Returns one line of JSON in ASCII with all secrets masked, or only the size if the body cannot be decoded.
+
+    `secrets` are those of the cluster. Without them, the messages of Events and statuses are left out, because they
+    quote what containers and probes have written."""
+    if kind.startswith(_OPAQUE):
+        return _size(len(packed))
+    known = Secrets() if secrets is None else secrets
+    mask = known.in_message_about_secret if kind.startswith("secret.") else known.in_data
+    try:
+        return json.dumps(mask(_readable(decoded(kind, unpack(packed)), shows_quotes=secrets is not None)))
+    except (ValueError, TypeError, LookupError, RecursionError):
+        return _size(len(packed))
+
+
+def _size(size: int) -> PublicText:
+    return PublicText(f"<{size} bytes>")
+
+
+def _readable(value: Any, field: Any = "", *, shows_quotes: bool) -> Any:
+    """Returns a copy without the parts that the filter cannot search."""
+    if field == "binaryData" and isinstance(value, dict):
+        return {str(name): _size(len(encoded) * 3 // 4) for name, encoded in value.items()}
+    if isinstance(value, dict):
+        shows_quotes |= field == "error"  # a server's own words
+        return {
+            str(_readable(key, shows_quotes=True)): _readable(inner, key, shows_quotes=shows_quotes)
+            for key, inner in value.items()
+        }
+    if isinstance(value, list):
+        return [_readable(item, shows_quotes=shows_quotes) for item in value]
+    if isinstance(value, bytes):
+        return _size(len(value))
+    if isinstance(value, str) and len(value) > _LONGEST_TEXT:
+        return _size(len(value.encode()))
+    if field == "message" and not shows_quotes:
+        return PublicText(NOT_SEARCHED)
+    return value

@@ -1,0 +1,67 @@
+"""The runtime and the names of a new cluster: containers and DNS, unless the user or the machine says no."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any
+
+from cluster._base.config import ClusterSpec
+from cluster._base.errors import UsageError
+from cluster._library.notices import notice
+from cluster._world.proc.machine_resolver import NAME_SERVER, machine_resolver
+
+LOST = "no real images, and pods see and can change your files, at their own paths"
+
+
+def default_runtime() -> str:
+    """Returns `container`, or where the kernel forbids it `process`, with a notice of what is lost."""
+    from cluster._world.proc.sandbox import support
+
+    if why := support.unavailable():
+        notice(f"warning: containers are plain processes here (--runtime process): {LOST}")
+        notice(f"Namespaces are forbidden ({why}); {support.remedy()}.")
+    return "process" if why else "container"
+
+
+def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any]:
+    """Returns the options of a new cluster, with a runtime and names that suit this machine unless they were given."""
+    chosen: dict[str, Any] = {}
+    if flags.get("runtime") == "container" and "runtime" not in given:
+        chosen["runtime"] = default_runtime()
+    if "dns" in flags and "dns" not in given:
+        chosen["dns"] = flags["runtime"] != "simulated" and flags["workers"] > 0
+        # Without kube-dns pods find the names of the outside world, and a default must not take that away.
+        if chosen["dns"] and "dns_upstream" not in given and NAME_SERVER.search(machine_resolver()):
+            chosen["dns_upstream"] = "/etc/resolv.conf"
+    return flags | chosen
+
+
+def _check_namespaces() -> None:
+    from cluster._world.proc.sandbox import support
+
+    if why := support.unavailable():
+        remedy = f"{support.remedy()}; or give --runtime process: {LOST}"
+        raise UsageError(f"namespaces are forbidden ({why})", place="--runtime container", remedy=remedy, status=1)
+
+
+def check_runtime(spec: ClusterSpec) -> None:
+    """Raises UsageError if this machine or the other options rule out the runtime, and warns of what it lacks."""
+    if spec.runtime == "container":
+        _check_namespaces()
+    if spec.pull and spec.runtime != "container":
+        remedy = "--runtime container, or --no-pull"
+        raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull-images", remedy=remedy)
+    if spec.addresses.private and spec.runtime == "simulated":
+        text, remedy = "simulated pods have no network namespaces", "--runtime container, or --pod-network loopback"
+        raise UsageError(text, place="--pod-network private", remedy=remedy)
+    if spec.addresses.private:
+        from cluster._world.proc.netns import support as private  # other clusters start without this import
+
+        if why := private.unavailable():
+            remedy = f"{private.remedy()}; or give --pod-network loopback"
+            raise UsageError(why, place="--pod-network private", remedy=remedy, status=1)
+    if spec.track_volumes:
+        from cluster._world.proc.volumes.servers import unavailable  # other clusters start without this import
+
+        if why := unavailable() if spec.runtime == "container" else f"the runtime is {spec.runtime}":
+            notice(f"warning: volumes cannot be tracked ({why}), so a power cut loses nothing in them")

@@ -1,0 +1,19 @@
+"""The spec of a simulated cluster, from the keywords of the Python API."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.config import ClusterSpec
+
+
+def spec_for(keywords: Mapping[str, Any]) -> ClusterSpec:
+    """Raises UsageError. Without keywords there is nothing to read or check, so click and the options stay unloaded."""
+    if not keywords:
+        default = ClusterSpec(runtime="simulated")
+        return replace(default, timing=default.timing.for_workers(default.workers))
+    from cluster._library.spec.options import simulated_spec
+
+    return simulated_spec(keywords)
