@@ -32,9 +32,9 @@ from cluster._world.interface import eventually
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns import support as private
 from cluster._world.proc.sandbox import support
-from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec
 from nodes._runtime.container_runtime import ContainerRuntime
 from nodes._runtime.image_pull import ImageSource
+from nodes._runtime.interface import Container, ContainerKey, ContainerSpec
 
 _PARTS = ("start", "pods", "redis")
 _IMAGE = "capstan-bench:containers"

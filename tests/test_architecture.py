@@ -497,12 +497,12 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "nodes._kubelet": ("nodes._network", "nodes._runtime", "cluster._containers.simulated", *REACH),
     "nodes._kubelet.https": (
         "nodes._kubelet",
+        "nodes._runtime.interface",
         *(f"cluster._kubernetes.apiserver.auth.{name}" for name in ("attributes", "authentication")),
         *REACH,
     ),
     "nodes._runtime": (
         "nodes._network",
-        "nodes._kubelet",
         "nodes._addons.dns",
         "nodes._addons.ingress",
         "cluster._containers.simulated",
@@ -962,10 +962,9 @@ def test_modules_do_not_import_each_other_in_a_circle(modules):
 
 
 def test_wings_do_not_import_each_other(modules):
-    others = [module for module in modules if not module.name.startswith("nodes._kubelet")]
-    assert wings_in_circles(others) == set()
+    assert wings_in_circles(modules) == set()
     late = planted("cluster/_library/notices.py", "def late():\n    from cluster._survive.phrases import x")
-    assert wings_in_circles([*others, late]) == {"cluster._library", "cluster._survive"}
+    assert wings_in_circles([*modules, late]) == {"cluster._library", "cluster._survive"}
 
 
 def test_only_the_launcher_imports_the_command_line(modules):
@@ -1008,6 +1007,7 @@ def test_a_planted_import_of_the_command_line_is_found(where, line):
         ("cluster/_kubernetes/__init__.py", "from cluster._kubernetes import api"),
         ("cluster/_world/host.py", "from cluster._world import rpc"),
         ("nodes/_kubelet/pods.py", "from nodes._network.datapath import relay"),
+        ("nodes/_runtime/simulated.py", "from nodes._kubelet import checkpoints"),
         ("store/raft/log.py", "import bench"),
         *((f"cluster/_survive/{stage}/__init__.py", f"from .. import {later}") for stage, later in pairwise(STAGES)),
         ("cluster/_survive/trials/pool_executor.py", "from cluster._survive import causes"),

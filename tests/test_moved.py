@@ -74,6 +74,7 @@ def test_every_command_and_option_of_an_earlier_release(release):
         ("cluster._entrances.admin.doctor.finding", "cluster._library.doctor.finding"),
         ("cluster._entrances.admin.federation.handle", "cluster._entrances.python.federation_handle"),
         ("nodes.dns.records", "nodes._addons.dns.records"),
+        ("nodes.kubelet.runtime", "nodes._runtime.interface"),
     ],
 )
 def test_an_old_path_names_the_module_in_its_wing_without_a_warning(old, new):
@@ -84,14 +85,15 @@ def test_an_old_path_names_the_module_in_its_wing_without_a_warning(old, new):
 
 def test_an_old_path_works_in_every_form_of_import():
     code = """
-import importlib.util, warnings
+import importlib.util, sys, warnings
 import cluster.rpc, nodes
 from cluster.controllers import manager, plan
 print(cluster.errors.__name__, nodes.kubelet.__name__, manager.__name__, plan.__name__)
 print([importlib.util.find_spec(name) for name in ("cluster.never", "cluster.api.never", "cluster.labs.never")])
 warnings.simplefilter("ignore")
 from cluster.api import births
-print(births is importlib.import_module("cluster.api.births"))
+from nodes.kubelet import runtime
+print(births is importlib.import_module("cluster.api.births") and runtime is sys.modules["nodes._runtime.interface"])
 """
     names = "cluster._base.errors nodes._kubelet cluster._kubernetes.controllers.manager cluster.controllers.plan"
     assert python(code, "plain").splitlines() == [names, "[None, None, None]", "True"]

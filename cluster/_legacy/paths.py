@@ -44,7 +44,9 @@ _LIBRARY = {
     **{f".{name}": f"cluster._entrances.python.{name}" for name in ("handle", "blocking")},
     **{f".federation.{name}": f"cluster._entrances.python.federation_{name}" for name in ("handle", "blocking")},
 }
-_ORIGINS = {new: old for old, new in _PUBLIC.items()}
+_OTHER_WING = {"nodes.kubelet.runtime": "nodes._runtime.interface"}
+"""These modules lie in another wing than the rest of their old package."""
+_ORIGINS = {new: old for old, new in (_PUBLIC | _OTHER_WING).items()}
 
 STAYING = frozenset(
     {
@@ -68,6 +70,9 @@ def today(path: str) -> str:
         if path == library or path.startswith(f"{library}."):
             below = _plain(path.removeprefix(library).split("."))
             return _LIBRARY.get(below, f"cluster._library{below}")
+    # `from nodes.kubelet import runtime` asks for the name below the package's own, which is that in the wing.
+    if moved := _OTHER_WING.get(earlier(path)):
+        return moved
     parts = path.split(".")
     place = _PUBLIC.get(".".join(parts[:2]))
     if place is None or path in STAYING:

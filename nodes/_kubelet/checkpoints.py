@@ -6,11 +6,10 @@ import asyncio
 import uuid
 from contextlib import suppress
 
-from cluster._world.host import VOLATILE, Disk, Host
+from cluster._world.host import Disk, Host
 from cluster._world.sim.instant_disk import replace_instantly
+from nodes._runtime.interface import BOOT_FILE
 
-BOOT_FILE = VOLATILE + "boot"
-"""This file is lost with the machine's power, and outlasts a restart of the kubelet."""
 _ADDRESS_FILE = "last-address"
 
 

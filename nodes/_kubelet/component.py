@@ -28,9 +28,9 @@ from nodes._kubelet.nodeagent import NodeAgent
 from nodes._kubelet.pod_metrics import PodMetricsReader
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.port_forward import PortForwarder
-from nodes._kubelet.runtime import Container, Runtime, RuntimeFailure
 from nodes._kubelet.server import KubeletServer
 from nodes._kubelet.stats import StatsProvider
+from nodes._runtime.interface import Container, Runtime, RuntimeFailure
 from nodes._runtime.simulated import SimulatedRuntime
 from nodes._runtime.simulated_load import no_simulated_load, simulated_load
 from nodes._runtime.stages import parse_stages

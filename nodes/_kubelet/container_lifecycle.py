@@ -24,8 +24,8 @@ from nodes._kubelet.observed_state import ContainerFacts, Object, PodFacts, key_
 from nodes._kubelet.pod_dns import hostname_environment, resolver_environment
 from nodes._kubelet.podstate import LEAST_GRACE
 from nodes._kubelet.probes import with_address
-from nodes._kubelet.runtime import IDLE_IMAGE, Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
 from nodes._kubelet.volumes import image_sources, mounts_of, volumes_of, with_read_only_claims
+from nodes._runtime.interface import IDLE_IMAGE, Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
 
 CONFIG_ERROR = "CreateContainerConfigError"
 HOME = "default"

@@ -23,9 +23,9 @@ from nodes._kubelet.node_disks import NodeDisks
 from nodes._kubelet.nodestatus import allocatable_of, new_node
 from nodes._kubelet.observed_state import Instant, Object, PodFailure
 from nodes._kubelet.podstate import BackoffRules
-from nodes._kubelet.runtime import Runtime, VolumeStore
 from nodes._kubelet.volume_sources import VolumeSources
 from nodes._network.ipam import Pool
+from nodes._runtime.interface import Runtime, VolumeStore
 from nodes._runtime.simulated_volumes import SimulatedVolumes
 
 ADDRESS_REST = 10.0

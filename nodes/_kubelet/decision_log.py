@@ -14,7 +14,7 @@ from cluster._world.host import Host
 from cluster._world.member_host import cluster_of_host
 from nodes._kubelet.decisions import PodDecisions
 from nodes._kubelet.observed_state import Object, PodFacts
-from nodes._kubelet.runtime import ContainerKey
+from nodes._runtime.interface import ContainerKey
 
 
 class DecidedPod(Protocol):

@@ -21,7 +21,7 @@ from cluster._world.cpu.shortage import SHORT
 from cluster._world.decisions.values import Aspect, Decision, Earlier, Saw, Started, Struck, Trigger
 from nodes._kubelet.observed_state import EVICTED, NEVER, Object, PodFacts, Termination
 from nodes._kubelet.podstate import TERMINAL, PodActions, ReportBackoff, StopContainer, is_sidecar, stop_seconds
-from nodes._kubelet.runtime import LOST_REASON
+from nodes._runtime.interface import LOST_REASON
 
 Triggers = tuple[Trigger, ...]
 MESSAGE_LENGTH = 160

@@ -17,7 +17,7 @@ from cluster._world.container_rules import IdleContainer, container_label
 from cluster._world.member_host import cluster_of_host
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import Object, PodFacts
-from nodes._kubelet.runtime import IDLE_IMAGE, Container, RuntimeFailure
+from nodes._runtime.interface import IDLE_IMAGE, Container, RuntimeFailure
 
 _WAIT = ["sh", "-c", 'trap "exit 0" TERM; while :; do sleep 3600 & wait; done']
 """A real container's first process gets SIGTERM only if it handles it."""

@@ -6,7 +6,7 @@ from cluster._base.addresses import CLUSTER_DOMAIN
 from cluster._kubernetes.api.meta import name_of, namespace_of
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pod_dns import hostname_environment, resolver_environment
-from nodes._kubelet.runtime import Isolation
+from nodes._runtime.interface import Isolation
 
 
 def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) -> Isolation:

@@ -27,7 +27,7 @@ from cluster._world.host import Host
 from nodes._kubelet.config import Config
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pod_timers import sleep_until_tick
-from nodes._kubelet.runtime import RuntimeFailure, Volume, VolumeStore
+from nodes._runtime.interface import RuntimeFailure, Volume, VolumeStore
 
 _FIRST_LOOK = 0.5
 """Seconds after which Kubernetes' kubelet looks again whether a disk is attached. Each further wait is doubled."""

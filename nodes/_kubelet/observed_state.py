@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from cluster._kubernetes.api import meta, views
 from nodes._kubelet.probes import Health
-from nodes._kubelet.runtime import LOST_EXIT_CODE, LOST_REASON, Container, ContainerKey
+from nodes._runtime.interface import LOST_EXIT_CODE, LOST_REASON, Container, ContainerKey
 
 Object = dict[str, Any]
 

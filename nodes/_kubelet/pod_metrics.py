@@ -18,7 +18,7 @@ from cluster._world.rpc import Request, Rpc
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.runtime import Pipe, RuntimeFailure
+from nodes._runtime.interface import Pipe, RuntimeFailure
 
 if TYPE_CHECKING:
     from nodes._kubelet.podworker import PodWorker

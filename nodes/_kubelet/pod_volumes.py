@@ -21,9 +21,9 @@ from nodes._kubelet.decision_log import DecisionLog
 from nodes._kubelet.environment import MissingReference, TokenRequest, references, token_requests
 from nodes._kubelet.observed_state import Object, PodFacts
 from nodes._kubelet.pod_timers import sleep_until_tick
-from nodes._kubelet.runtime import RuntimeFailure, Volume
 from nodes._kubelet.volume_sources import Token
 from nodes._kubelet.volumes import claim_folder, mounted_volumes, on_disk, volume_of, writers_of
+from nodes._runtime.interface import RuntimeFailure, Volume
 
 
 def _is_account_volume(declared: Object) -> bool:

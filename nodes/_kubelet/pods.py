@@ -11,7 +11,7 @@ from cluster._kubernetes.api import meta
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.podstate import LEAST_GRACE
-from nodes._kubelet.runtime import Container, RuntimeFailure
+from nodes._runtime.interface import Container, RuntimeFailure
 
 if TYPE_CHECKING:
     from nodes._kubelet.podworker import PodWorker

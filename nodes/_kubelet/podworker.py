@@ -36,8 +36,8 @@ from nodes._kubelet.podstatus import NodeAddress, render
 from nodes._kubelet.prober import Prober, ProbeTarget
 from nodes._kubelet.probes import Health, Purpose, parse_probes
 from nodes._kubelet.resize import PodResizer
-from nodes._kubelet.runtime import Container, ContainerKey, RuntimeFailure, Volume
 from nodes._kubelet.status_manager import OWN_CONDITIONS, StatusManager
+from nodes._runtime.interface import Container, ContainerKey, RuntimeFailure, Volume
 
 HOOK_TIMEOUT = 365 * 24 * 3600.0
 """A postStart hook has no limit: it ends with its container at the latest."""

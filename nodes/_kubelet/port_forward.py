@@ -22,7 +22,7 @@ from cluster._kubernetes.api import meta
 from cluster._world.rpc import Request, Rpc, Sender
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.runtime import Pipe, RuntimeFailure
+from nodes._runtime.interface import Pipe, RuntimeFailure
 
 WINDOW = 1 << 20
 """Bytes that may be on their way to the client."""

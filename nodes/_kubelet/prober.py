@@ -21,7 +21,7 @@ from nodes._kubelet.probes import (
     runnable,
     with_address,
 )
-from nodes._kubelet.runtime import ContainerKey, ProbeResult
+from nodes._runtime.interface import ContainerKey, ProbeResult
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,7 +26,7 @@ from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.probes import Purpose, parse_probes, with_address
-from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQuery, RuntimeFailure, Volume
+from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, LogQuery, RuntimeFailure, Volume
 
 if TYPE_CHECKING:
     from nodes._runtime.forked import ForkedRuntime

@@ -18,8 +18,8 @@ from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.nodestatus import allocatable_of
 from nodes._kubelet.observed_state import Object, PodFailure, key_of
 from nodes._kubelet.pod_volumes import MountingPod
-from nodes._kubelet.runtime import RuntimeFailure
 from nodes._kubelet.status_manager import RESIZE_CONDITIONS
+from nodes._runtime.interface import RuntimeFailure
 
 PENDING, IN_PROGRESS = RESIZE_CONDITIONS
 

@@ -25,7 +25,7 @@ from cluster._kubernetes.api import meta
 from cluster._world.rpc import Request, Rpc, Sender
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.runtime import ContainerKey, LogQuery, RuntimeFailure, Session
+from nodes._runtime.interface import ContainerKey, LogQuery, RuntimeFailure, Session
 
 if TYPE_CHECKING:
     from nodes._kubelet.podworker import PodWorker

@@ -21,7 +21,7 @@ from cluster._kubernetes.api import meta
 from cluster._world.rpc import Request, Rpc
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.pods import PodManager
-from nodes._kubelet.runtime import ContainerKey, ResourceUsage, RuntimeFailure
+from nodes._runtime.interface import ContainerKey, ResourceUsage, RuntimeFailure
 
 if TYPE_CHECKING:
     from nodes._kubelet.podworker import PodWorker

@@ -25,7 +25,7 @@ from nodes._kubelet.environment import (
     token_request,
 )
 from nodes._kubelet.observed_state import Object
-from nodes._kubelet.runtime import Mount, Volume
+from nodes._runtime.interface import Mount, Volume
 
 FILE_SOURCES = ("configMap", "secret", "downwardAPI")
 

@@ -1,4 +1,6 @@
-"""The three runtimes that implement `nodes._kubelet.runtime.Runtime`.
+"""The container runtimes, which lie below the kubelet and import nothing of it.
+
+`interface.py` has the protocol `Runtime` and the values that the kubelet exchanges with it. Three modules implement it:
 
     container_runtime  the runtime `container`, which runs processes in namespaces
     process            the runtime `process`, which runs plain processes

@@ -14,8 +14,8 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
 from pathlib import Path
 
-from nodes._kubelet.runtime import STDOUT, LogQuery
 from nodes._runtime.dns_hint import DnsHint
+from nodes._runtime.interface import STDOUT, LogQuery
 from nodes._runtime.logfile import read_log
 from nodes._runtime.programs.shim import HEAD, SOCKET
 

@@ -17,7 +17,7 @@ from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.mounted import MountedVolume
 from cluster._world.wire import WireError, pack, unpack
-from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
+from nodes._runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
 from nodes._runtime.kept import Kept
 from nodes._runtime.volume_folders import CLAIMS, UNSYNCED, VOLUMES, VolumeFolders, path_inside, replace_link
 

@@ -38,7 +38,6 @@ from cluster._world.proc.sandbox.spec import CAPABILITIES, GRANTABLE, SHARED_MEM
 from cluster._world.proc.supervisor.container_protocol import SignalRequest, StartRequest
 from cluster._world.proc.supervisor.strays import MARK
 from cluster._world.proc.volumes.mounted import MountedVolume
-from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure
 from nodes._runtime.container_files import target_of
 from nodes._runtime.exit_messages import MESSAGE, termination_message
 from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
@@ -46,6 +45,7 @@ from nodes._runtime.hosts_file import pod_hosts_text
 from nodes._runtime.image_pull import unpack
 from nodes._runtime.image_volumes import image_binds, own_volumes
 from nodes._runtime.images import ImageProgram, built_program, id_of_running, program
+from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure
 from nodes._runtime.kept import Kept
 from nodes._runtime.network_probes import SocketPipe
 from nodes._runtime.stages import short_name
@@ -61,7 +61,7 @@ CONFIG_ERROR = "CreateContainerConfigError"
 
 
 class ContainerRuntime(ForkedRuntime):
-    """Implements `nodes._kubelet.runtime.Runtime` with processes in namespaces."""
+    """Implements `nodes._runtime.interface.Runtime` with processes in namespaces."""
 
     async def _plan(self, spec: ContainerSpec, built: StoredImage | None) -> Plan:
         chosen, env = self._program(spec, built)

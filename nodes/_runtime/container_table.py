@@ -9,9 +9,9 @@ from dataclasses import replace
 
 from cluster._world.proc.leftovers import discard_layer
 from cluster._world.proc.supervisor.container_protocol import ContainerUse, Exit, ForgetRequest, ListedContainer
-from nodes._kubelet.runtime import Container, ContainerKey, OnExit, RuntimeFailure, lost
 from nodes._runtime.container_files import ContainerFiles
 from nodes._runtime.exits import keep_exit, kept_exits
+from nodes._runtime.interface import Container, ContainerKey, OnExit, RuntimeFailure, lost
 from nodes._runtime.runtime_client import Message, RuntimeClient
 
 

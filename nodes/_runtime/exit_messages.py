@@ -6,11 +6,11 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from nodes._kubelet.runtime import Container
 from nodes._runtime.absent_image import why_not_found
 from nodes._runtime.container_files import ContainerFiles
 from nodes._runtime.dns_hint import HINT, DnsHint
 from nodes._runtime.images import image_id
+from nodes._runtime.interface import Container
 
 LAST_WORDS = 1024
 """The bytes at the end of a log that are searched for the cause of a failure."""

@@ -6,8 +6,8 @@ from contextlib import suppress
 from dataclasses import astuple
 
 from cluster._world.wire import WireError, pack, unpack
-from nodes._kubelet.runtime import Container, ContainerKey, lost
 from nodes._runtime.container_files import ContainerFiles
+from nodes._runtime.interface import Container, ContainerKey, lost
 
 EXIT = "exit"
 

@@ -36,7 +36,16 @@ from cluster._world.proc.supervisor.container_protocol import (
     StartRequest,
 )
 from cluster._world.proc.volumes.memory import empty, files_of
-from nodes._kubelet.runtime import (
+from nodes._runtime import accounting
+from nodes._runtime.absent_image import why_not_found
+from nodes._runtime.attachment import Attachment
+from nodes._runtime.container_files import ContainerFiles
+from nodes._runtime.container_table import ContainerTable
+from nodes._runtime.dns_hint import DnsHint
+from nodes._runtime.exits import keep_start
+from nodes._runtime.image_pull import ImageSource, NodeImages
+from nodes._runtime.images import BUILTINS, ImageProgram, image_id
+from nodes._runtime.interface import (
     EXEC_LIMIT,
     Container,
     ContainerKey,
@@ -51,15 +60,6 @@ from nodes._kubelet.runtime import (
     RuntimeFailure,
     Volume,
 )
-from nodes._runtime import accounting
-from nodes._runtime.absent_image import why_not_found
-from nodes._runtime.attachment import Attachment
-from nodes._runtime.container_files import ContainerFiles
-from nodes._runtime.container_table import ContainerTable
-from nodes._runtime.dns_hint import DnsHint
-from nodes._runtime.exits import keep_start
-from nodes._runtime.image_pull import ImageSource, NodeImages
-from nodes._runtime.images import BUILTINS, ImageProgram, image_id
 from nodes._runtime.kept import Kept
 from nodes._runtime.logfile import read_log
 from nodes._runtime.network_probes import SocketPipe, probe
@@ -88,7 +88,7 @@ class Plan:
 
 
 class ForkedRuntime(ABC):
-    """Implements `nodes._kubelet.runtime.Runtime`, but for the four methods in which the runtimes differ.
+    """Implements `nodes._runtime.interface.Runtime`, but for the four methods in which the runtimes differ.
 
     In a federation `machine` is the world's name, such as `east.worker-0`, because one fork server runs the containers
     of all members."""

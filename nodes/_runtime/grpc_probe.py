@@ -7,7 +7,7 @@ import asyncio
 from h2.exceptions import H2Error
 
 from cluster._world.proc.network.grpc_health import MAX_ANSWER, STATUSES, UNIMPLEMENTED, HealthChannel
-from nodes._kubelet.runtime import ProbeResult
+from nodes._runtime.interface import ProbeResult
 
 __all__ = ["MAX_ANSWER", "STATUSES", "UNIMPLEMENTED", "check_health"]
 """Earlier releases defined all of these here."""

@@ -13,7 +13,7 @@ from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.entry_point import is_absent
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import Registry, StoredImage
-from nodes._kubelet.runtime import RuntimeFailure
+from nodes._runtime.interface import RuntimeFailure
 
 _NEVER_PULLED = ("kube-dns", "kube-ingress", "whoami", "hpa-example")
 """Built-in images whose bare names no registry has."""

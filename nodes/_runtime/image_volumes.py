@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator
 from cluster._containers.images.registry import StoredImage
 from cluster._containers.images.stack import Stack
 from cluster._world.proc.sandbox.spec import Bind
-from nodes._kubelet.runtime import ContainerSpec, Mount, RuntimeFailure
 from nodes._runtime.container_files import target_of
 from nodes._runtime.image_pull import NodeImages, pull_failure
+from nodes._runtime.interface import ContainerSpec, Mount, RuntimeFailure
 
 
 def image_binds(spec: ContainerSpec, images: NodeImages) -> Iterator[Bind]:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
-from nodes._kubelet.runtime import ContainerSpec
+from nodes._runtime.interface import ContainerSpec
 
 HEADROOM = 256 * 1024 * 1024
 """Bytes beyond a container's memory limit, for the interpreter."""

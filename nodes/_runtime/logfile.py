@@ -14,7 +14,7 @@ from io import BufferedReader
 from pathlib import Path
 
 from cluster._world.proc.supervisor.container_logs import rotated
-from nodes._kubelet.runtime import LogQuery, RuntimeFailure
+from nodes._runtime.interface import LogQuery, RuntimeFailure
 from nodes._runtime.logtimes import LogTimes, add_timestamp
 
 POLL_INTERVAL = 0.1

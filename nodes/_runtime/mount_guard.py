@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
-from nodes._kubelet.runtime import ContainerSpec, RuntimeFailure
+from nodes._runtime.interface import ContainerSpec, RuntimeFailure
 
 _VARIABLE = re.compile(r"""\$(?:(\w+)|\{(\w+)\})["']?|\)["']""")
 """A variable of the shell with the quote that may close it, or the end of a quoted command substitution."""

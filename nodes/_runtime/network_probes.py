@@ -17,8 +17,8 @@ from urllib.parse import urljoin, urlsplit
 
 from cluster._world.proc.netns.client import socket_at
 from cluster._world.proc.network.client import connect
-from nodes._kubelet.runtime import ProbeResult, RuntimeFailure
 from nodes._network.ports import local_port
+from nodes._runtime.interface import ProbeResult, RuntimeFailure
 
 Dial = Callable[[int], Awaitable[socket.socket]]
 _Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]

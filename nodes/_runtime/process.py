@@ -20,13 +20,13 @@ from cluster._world.proc.network import seccomp
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.supervisor.container_protocol import StartRequest
 from cluster._world.proc.supervisor.strays import MARK
-from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure
 from nodes._runtime import accounting
 from nodes._runtime.container_files import path_inside
 from nodes._runtime.exit_messages import failure_hint
 from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
 from nodes._runtime.image_pull import unpack
 from nodes._runtime.images import ImageProgram, built_program, id_of_running, program
+from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, RuntimeFailure
 from nodes._runtime.kept import HEADROOM, Kept
 from nodes._runtime.mount_guard import refuse_machine_paths
 
@@ -35,7 +35,7 @@ SHIM = "nodes._runtime.programs.shim:main"
 
 
 class ProcessRuntime(ForkedRuntime):
-    """Implements `nodes._kubelet.runtime.Runtime` with processes that have no namespaces."""
+    """Implements `nodes._runtime.interface.Runtime` with processes that have no namespaces."""
 
     async def _plan(self, spec: ContainerSpec, built: StoredImage | None) -> Plan:
         home, name_server = self._files.home(spec.key), spec.env.get("CAPSTAN_NAMESERVER", "")

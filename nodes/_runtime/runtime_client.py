@@ -18,7 +18,7 @@ from cluster._world.proc.supervisor.container_protocol import (
     UseRequest,
 )
 from cluster._world.wire import WireError, pack, unpack
-from nodes._kubelet.runtime import RuntimeFailure
+from nodes._runtime.interface import RuntimeFailure
 
 Message = dict[str, Any]
 CHUNK = 64 * 1024

@@ -1,4 +1,4 @@
-"""An interactive command in a container, with pipes or a terminal. See `nodes._kubelet.runtime.Session`."""
+"""An interactive command in a container, with pipes or a terminal. See `nodes._runtime.interface.Session`."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from collections.abc import AsyncIterator
 from contextlib import suppress
 
 from cluster._world.proc.supervisor.command import Command
-from nodes._kubelet.runtime import STDERR, STDOUT
 from nodes._runtime.dns_hint import DnsHint
+from nodes._runtime.interface import STDERR, STDOUT
 
 CHUNK = 64 * 1024
 

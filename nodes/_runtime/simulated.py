@@ -23,8 +23,9 @@ from cluster._world.cpu.machine import cpu_of
 from cluster._world.host import VOLATILE, Host
 from cluster._world.sim.instant_disk import replace_instantly
 from cluster._world.wire import WireError, pack, unpack
-from nodes._kubelet.checkpoints import BOOT_FILE
-from nodes._kubelet.runtime import (
+from nodes._runtime.image_pull import ImageSource
+from nodes._runtime.interface import (
+    BOOT_FILE,
     Container,
     ContainerKey,
     ContainerSpec,
@@ -41,7 +42,6 @@ from nodes._kubelet.runtime import (
     Volume,
     lost,
 )
-from nodes._runtime.image_pull import ImageSource
 from nodes._runtime.logtimes import add_timestamp
 from nodes._runtime.simulated_cpu import add_to_cpu
 from nodes._runtime.simulated_faults import FaultState, SimulatedFaults
@@ -147,7 +147,7 @@ class _Record:
 
 
 class SimulatedRuntime:
-    """See `nodes._kubelet.runtime.Runtime`."""
+    """See `nodes._runtime.interface.Runtime`."""
 
     def __init__(self, host: Host, stages: Stages, source: ImageSource | None = None) -> None:
         self._source = source or ImageSource()

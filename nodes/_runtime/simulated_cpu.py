@@ -7,7 +7,7 @@ from cluster._containers.simulated.request_cost import request_cost
 from cluster._world.cpu.machine import MachineCpu, Server
 from cluster._world.cpu.scheduler import Cgroup
 from cluster._world.cpu.shortage import Shortage
-from nodes._kubelet.runtime import ContainerSpec, RuntimeFailure
+from nodes._runtime.interface import ContainerSpec, RuntimeFailure
 
 
 def add_to_cpu(cpu: MachineCpu, spec: ContainerSpec) -> None:

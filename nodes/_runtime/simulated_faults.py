@@ -22,7 +22,7 @@ from cluster._world.container_rules import (
 from cluster._world.host import Host
 from cluster._world.member_host import cluster_of_host
 from cluster._world.ruleset import RuleSet
-from nodes._kubelet.runtime import ResourceUsage, RuntimeFailure
+from nodes._runtime.interface import ResourceUsage, RuntimeFailure
 
 _NO_PROGRAM = "a simulated container runs no program that could read a clock or a file; use real processes"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 
-from nodes._kubelet.runtime import STDERR, STDOUT, ExecResult
+from nodes._runtime.interface import STDERR, STDOUT, ExecResult
 
 
 class CannedSession:
@@ -48,7 +48,7 @@ class AttachedLog(CannedSession):
 
 
 class EchoPipe:
-    """A connection to a simulated container, which sends back what it receives. See `nodes._kubelet.runtime.Pipe`."""
+    """A connection to a simulated container, which sends back what it receives. See `nodes._runtime.interface.Pipe`."""
 
     def __init__(self) -> None:
         self._parts: asyncio.Queue[bytes] = asyncio.Queue(maxsize=16)

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from cluster._base.oom import oom_victim
-from nodes._kubelet.runtime import ContainerKey
+from nodes._runtime.interface import ContainerKey
 
 _MARGIN = 0.001
 """Seconds after a bound is reached, so that it is exceeded despite any rounding."""

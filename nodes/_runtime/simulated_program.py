@@ -11,7 +11,7 @@ from cluster._base.config import parse
 from cluster._containers.simulated.manifest import Manifest
 from cluster._containers.simulated.model import Model, about, guesses, model_of, outcome_of, surroundings
 from cluster._containers.simulated.shell import STDERR, STDOUT, Outcome, follow
-from nodes._kubelet.runtime import IDLE_IMAGE
+from nodes._runtime.interface import IDLE_IMAGE
 from nodes._runtime.stages import ExecAnswer, ImageBehaviour, Stages, find_behaviour, run_of, stated_row
 
 _LEAST_AHEAD, _TOLERANCE = 30.0, 0.001

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from nodes._kubelet.runtime import Volume
+from nodes._runtime.interface import Volume
 
 
 class SimulatedVolumes:
-    """See `nodes._kubelet.runtime.VolumeStore`."""
+    """See `nodes._runtime.interface.VolumeStore`."""
 
     def has_claim_folder(self, claim: str) -> bool:
         return False

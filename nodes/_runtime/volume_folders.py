@@ -23,8 +23,8 @@ from cluster._containers.images.stack import Stack
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.memory import files_of
 from cluster._world.wire import pack
-from nodes._kubelet.runtime import RuntimeFailure, Volume
 from nodes._runtime.hosts_file import hosts_text
+from nodes._runtime.interface import RuntimeFailure, Volume
 
 VOLUMES, HOST, DISKS = ".volumes", ".host", ".disks"
 UNSYNCED = ".unsynced"
@@ -43,7 +43,7 @@ HOST_TYPES = {
 
 
 class VolumeFolders:
-    """See `nodes._kubelet.runtime.VolumeStore`."""
+    """See `nodes._runtime.interface.VolumeStore`."""
 
     def __init__(self, root: str) -> None:
         self._root = Path(root)

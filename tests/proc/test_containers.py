@@ -22,9 +22,9 @@ from cluster._world.proc.launch import down, launch
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import call_blocking
 from cluster._world.proc.supervisor.os_process import is_alive
-from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
 from nodes._runtime.forked import ForkedRuntime
 from nodes._runtime.image_pull import ImageSource
+from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
 from nodes._runtime.process import ProcessRuntime
 from tests.proc.harness import PATIENCE
 from tests.proc.test_container_protocol import line as connect

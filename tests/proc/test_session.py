@@ -9,9 +9,9 @@ import uvloop
 
 from cluster._world.interface import eventually
 from cluster._world.proc.sandbox import support
-from nodes._kubelet.runtime import RuntimeFailure
 from nodes._runtime.attachment import Attachment
 from nodes._runtime.container_runtime import ContainerRuntime
+from nodes._runtime.interface import RuntimeFailure
 from nodes._runtime.process import ProcessRuntime
 from nodes._runtime.programs.shim import SOCKET
 from nodes._runtime.session import ProcessSession

@@ -26,8 +26,7 @@ from cluster._kubernetes.topology import members, worker_hosts, workers
 from cluster._world.rpc import Rpc
 from cluster._world.sim import SimWorld
 from cluster._world.wire import unpack
-from nodes._kubelet.checkpoints import BOOT_FILE
-from nodes._kubelet.runtime import ContainerKey
+from nodes._runtime.interface import BOOT_FILE, ContainerKey
 from store.client.client import StoreClient
 from tests.scenarios.event_log import EventLog
 

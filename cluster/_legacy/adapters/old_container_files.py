@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any
 
 from cluster._world.wire import WireError, pack, unpack
-from nodes._kubelet.runtime import ContainerKey, ContainerSpec, RuntimeFailure
 from nodes._runtime.container_files import SPEC
+from nodes._runtime.interface import ContainerKey, ContainerSpec, RuntimeFailure
 
 
 class ContainerFiles:

@@ -18,7 +18,7 @@ from nodes._kubelet.observed_state import PodFailure
 from nodes._kubelet.pod_timers import sleep_until_tick
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.podstate import TERMINAL
-from nodes._kubelet.runtime import Container, ContainerKey, RuntimeFailure, Volume
+from nodes._runtime.interface import Container, ContainerKey, RuntimeFailure, Volume
 
 if TYPE_CHECKING:
     from nodes._kubelet.podworker import PodWorker

@@ -16,7 +16,7 @@ from cluster._kubernetes.api import quantity
 from nodes._kubelet.config import Config
 from nodes._kubelet.https.usage import ContainerSample, CpuCounters
 from nodes._kubelet.observed_state import PodFacts
-from nodes._kubelet.runtime import ResourceUsage
+from nodes._runtime.interface import ResourceUsage
 
 Series = tuple[str, dict[str, str], float]
 """A name, its labels and its value."""

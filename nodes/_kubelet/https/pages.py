@@ -15,7 +15,7 @@ from nodes._kubelet.https.usage import ContainerSample, CpuCounters
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.podworker import PodWorker
-from nodes._kubelet.runtime import ContainerKey, NodeUsage, RuntimeFailure
+from nodes._runtime.interface import ContainerKey, NodeUsage, RuntimeFailure
 
 PATHS = ("/healthz", "/pods", "/metrics", "/metrics/resource", "/metrics/cadvisor")
 

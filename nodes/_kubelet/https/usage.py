@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from nodes._kubelet.runtime import ContainerKey
+from nodes._runtime.interface import ContainerKey
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ import pytest
 from cluster._base import durable
 from cluster._base.state_folder import make_private_folder, make_subfolder
 from cluster._world.proc.transport.curve_keys import KeyFolder
-from nodes._kubelet.runtime import RuntimeFailure, Volume
+from nodes._runtime.interface import RuntimeFailure, Volume
 from nodes._runtime.tools import install_tools
 from nodes._runtime.volume_folders import VolumeFolders
 

@@ -19,7 +19,7 @@ from nodes._kubelet.podstate import (
 )
 from nodes._kubelet.podstatus import NodeAddress, render
 from nodes._kubelet.probes import Health
-from nodes._kubelet.runtime import Container, ContainerKey
+from nodes._runtime.interface import Container, ContainerKey
 
 RULES = BackoffRules(Backoff(10.0, 300.0), Backoff(1.0, 10.0))
 PLACE = NodeAddress("worker-0", "127.77.1.1")

@@ -3,7 +3,7 @@
 import pytest
 
 from nodes._kubelet.environment import EnvironmentSources, MissingReference, environment
-from nodes._kubelet.runtime import Volume
+from nodes._runtime.interface import Volume
 from nodes._runtime.volume_folders import VolumeFolders
 
 

@@ -9,7 +9,7 @@ from cluster._base.errors import StatusError
 from nodes._kubelet.https.access import MAX_REVIEWS, Access, Credentials
 from nodes._kubelet.https.metrics import resource_page
 from nodes._kubelet.https.usage import ContainerSample, CpuCounters
-from nodes._kubelet.runtime import ContainerKey, ResourceUsage
+from nodes._runtime.interface import ContainerKey, ResourceUsage
 
 
 class Masters:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from nodes._kubelet.observed_state import Instant, PodFacts, PodFailure, recover_facts
 from nodes._kubelet.podstate import TERMINAL, ReportBackoff
 from nodes._kubelet.probes import Health
-from nodes._kubelet.runtime import Container, ContainerKey
+from nodes._runtime.interface import Container, ContainerKey
 from tests.examples import examples
 from tests.nodes.kubelet.fakes import EPOCH, RULES, Play, deleted, pod
 

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from cluster._kubernetes.api import meta, views
-from nodes._kubelet.runtime import RuntimeFailure
+from nodes._runtime.interface import RuntimeFailure
 from nodes._runtime.simulated import SimulatedRuntime
 from tests.nodes.kubelet.test_component import play
 

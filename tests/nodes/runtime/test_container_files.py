@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster._world.wire import pack
-from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
 from nodes._runtime.container_files import ContainerFiles, path_inside
+from nodes._runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
 from nodes._runtime.kept import Kept
 from nodes._runtime.logfile import tail_start
 

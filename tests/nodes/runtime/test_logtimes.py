@@ -8,7 +8,7 @@ from pathlib import Path
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes._kubelet.runtime import LogQuery
+from nodes._runtime.interface import LogQuery
 from nodes._runtime.logfile import TIMES, read_log
 from nodes._runtime.logtimes import NOTE, LogTimes, add_timestamp
 

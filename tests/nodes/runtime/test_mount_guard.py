@@ -9,7 +9,7 @@ import pytest
 
 from cluster._world.interface import eventually
 from nodes._kubelet import component
-from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure
+from nodes._runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure
 from nodes._runtime.mount_guard import SERVICE_ACCOUNT, names_path, refuse_machine_paths
 from nodes._runtime.process import ProcessRuntime
 from nodes._runtime.simulated import SimulatedRuntime

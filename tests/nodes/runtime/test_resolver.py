@@ -4,8 +4,8 @@ import pytest
 
 from cluster._base.address_plan import AddressPlan
 from nodes._kubelet.isolation import isolation_of
-from nodes._kubelet.runtime import RuntimeFailure
 from nodes._runtime import container_runtime
+from nodes._runtime.interface import RuntimeFailure
 
 CLUSTER, MACHINE, OWN = "127.9.240.10", "127.255.0.53", "127.9.0.7"
 

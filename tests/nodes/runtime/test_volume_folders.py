@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from nodes._kubelet.runtime import Mount, RuntimeFailure, Volume
 from nodes._runtime.container_files import ContainerFiles
+from nodes._runtime.interface import Mount, RuntimeFailure, Volume
 from nodes._runtime.volume_folders import VolumeFolders
 from tests.nodes.runtime.test_container_files import KEY, spec
 

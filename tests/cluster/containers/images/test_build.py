@@ -8,9 +8,9 @@ import pytest
 from cluster._containers.images.reference import Reference
 from cluster._entrances.cli.image import local_registry
 from cluster._entrances.cli.main import main
-from nodes._kubelet.runtime import RuntimeFailure
 from nodes._runtime.image_pull import ImageSource, NodeImages, unpack
 from nodes._runtime.images import built_program
+from nodes._runtime.interface import RuntimeFailure
 
 
 @pytest.fixture(autouse=True)

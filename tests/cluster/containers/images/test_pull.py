@@ -16,8 +16,8 @@ from cluster._containers.images.reference import Reference
 from cluster._containers.images.stack import Stack
 from cluster._entrances.cli.image import local_registry
 from cluster._entrances.cli.main import main
-from nodes._kubelet.runtime import RuntimeFailure
 from nodes._runtime.image_pull import ImageSource, NodeImages
+from nodes._runtime.interface import RuntimeFailure
 from tests.cluster.containers.images.registries import AUTH, forward, push, real_registry, serving, skopeo
 from tests.debian_images import Layer, docker_archive, program
 

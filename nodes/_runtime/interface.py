@@ -6,6 +6,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal, Protocol
 
+from cluster._world.host import VOLATILE
+
 if TYPE_CHECKING:
     from cluster._containers.simulated.manifest import Manifest
 
@@ -256,6 +258,8 @@ OnExit = Callable[[Container], None]
 
 IDLE_IMAGE = "capstan/busybox:idle"
 """The image of a container under the fault `idle`. The built-in shell stands for it, so it is never pulled."""
+BOOT_FILE = VOLATILE + "boot"
+"""The kubelet's one file among the runtime's. It is lost with the machine's power, and outlasts the kubelet."""
 EXEC_LIMIT = 1024 * 1024
 """Bytes of stdout and of stderr that an exec returns. The rest is dropped."""
 
