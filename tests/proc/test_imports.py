@@ -4,6 +4,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).resolve().parents[2]
 FOR_PROCESSES = (
     *("zmq", "uvloop", "aiohttp", "resource", "cryptography", "jwt"),
@@ -36,18 +38,54 @@ def loaded_by(program):
     return set(output_of(f"{program}\nimport sys\nprint(*sys.modules)").split())
 
 
+def needless(loaded):
+    """The loaded modules that only real processes need."""
+    of_processes = {name for name in loaded if name.startswith("cluster._world.proc.")}
+    return (loaded & {*FOR_PROCESSES, "ctypes"} | of_processes) - {f"cluster._world.proc.{n}" for n in SMALL_PARTS}
+
+
 def test_a_simulated_cluster_starts_without_what_it_does_not_use():
     loaded = loaded_by("import capstan\ncapstan.Cluster.simulated().close()")
     assert "nodes._kubelet.component" in loaded
-    assert loaded & {*FOR_PROCESSES, *FOR_LATER} == set()
-    of_processes = {name for name in loaded if name.startswith("cluster._world.proc.")}
-    assert of_processes <= {f"cluster._world.proc.{name}" for name in SMALL_PARTS}
+    assert loaded & set(FOR_LATER) == set()
+    assert needless(loaded) == set()
 
 
 def test_a_simulated_run_does_without_the_world_of_processes():
     loaded = loaded_by("import capstan\ncapstan.run('failover-off', world='sim')")
     assert "nodes._kubelet.podworker" in loaded
-    assert loaded & set(FOR_PROCESSES) == set()
+    assert needless(loaded) == set()
+
+
+def test_a_simulated_failover_and_its_explanation_do_without_the_world_of_processes():
+    story = """
+import capstan
+labels = {"app": "web"}
+pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "web", "image": "nginx"}]}}
+spec = {"replicas": 2, "selector": {"matchLabels": labels}, "template": pod}
+with capstan.Cluster.simulated(seed=3, workers=2) as cluster:
+    cluster.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec})
+    cluster.wait("pods app=web ready = 2")
+    with cluster.isolate("leader:store"):
+        cluster.sleep(1)
+    cluster.poweroff("worker-1")
+    cluster.wait("pods app=web on worker-0 ready = 2")
+    assert "worker-1 lost power" in cluster.why("deployment/web").headline
+"""
+    # An option such as `workers` is read by the table of all options of `up`, which imports these two.
+    assert needless(loaded_by(story)) <= {"cluster._world.proc.log_levels", "cluster._world.proc.machine_resolver"}
+
+
+def test_simulated_traffic_does_without_the_sockets_of_the_real_data_path():
+    loaded = loaded_by("import nodes._network.datapath.computed")
+    assert "nodes._network.datapath.simulated" in loaded
+    # The router takes one constant from there.
+    assert needless(loaded) <= {"cluster._world.proc.netns", "cluster._world.proc.netns.client"}
+
+
+@pytest.mark.parametrize("planted", ["cluster._world.proc.disk.paths", "resource"])
+def test_a_planted_import_of_the_world_of_processes_is_found(planted):
+    assert planted in needless(loaded_by(f"import {planted}"))
 
 
 def test_the_names_of_unused_modules_exist():

@@ -21,7 +21,6 @@ from cluster._experiments.scenario.own_client import missing_extras
 from cluster._kubernetes.topology import upstream_programs
 from cluster._library.connection.session import load_spec
 from cluster._library.experiments.pod_network_choice import require_private_network
-from cluster._world.proc.programs import check_programs
 
 
 def with_own_images(scenario: Scenario) -> Scenario:
@@ -36,6 +35,8 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
     """Raises UsageError, with the commands that mend it, if a run on real processes lacks a program, a real image,
     its pod network or the library of a ready client. `cluster` is the folder of the running cluster in which it will
     run, if it gets none of its own."""
+    from cluster._world.proc.programs import check_programs  # a simulated run does without this import
+
     helm.refuse_impossible(scenario)
     if cluster is None:
         spec = cluster_spec(scenario, RunEnvironment("proc"))

@@ -50,7 +50,6 @@ from cluster._library.experiments.requirements import check_requirements, with_o
 from cluster._library.experiments.results import Result
 from cluster._library.injection.fault_list import beside_hosts, label
 from cluster._library.notices import notice, warn_of_secrets
-from cluster._library.spec.runtime_choice import default_runtime
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import require_linux
 
@@ -267,6 +266,7 @@ async def on_own_processes(
     its image store, by default the nearest."""
     from cluster._library.experiments.scenario_names import with_names
     from cluster._library.lifecycle import boot, certificates
+    from cluster._library.spec.runtime_choice import default_runtime
     from cluster._library.spec.subnets import free_subnet
 
     where, images = (place / "cluster").absolute(), images or find_images()

@@ -1,29 +1,23 @@
-"""Gathers what a cluster has recorded for `capstan why`. It asks no process, so it needs no quorum and no apiserver."""
+"""Reads a cluster's folder for `capstan why`. It asks no process, so it needs no quorum and no apiserver."""
 
 from __future__ import annotations
 
 import gc
 import time
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
-from cluster._base.cluster_names import HUB, cluster_of, in_world, split
+from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.standing import evidence_of_world
 from cluster._kubernetes.topology import placements, upstream_programs
 from cluster._library.connection.session import load_spec
 from cluster._library.explanation.objects_on_disk import objects_on_disk
-from cluster._world.journal import JOURNAL_SPOOLING, Record
-from cluster._world.member_world import MemberWorld
+from cluster._world.journal import Record
 from cluster._world.proc.disk.read_only import ReadOnlyDisk
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import FAULTS, hosts_in, read_latest
 from cluster._world.proc.supervisor.event_log import SUPERVISOR
-from cluster._world.proc.world import ProcWorld
-from cluster._world.reasons import DOWN, REASONS
-
-if TYPE_CHECKING:
-    from cluster._experiments.execution.context import RunContext
+from cluster._world.reasons import DOWN
 
 CONTROL_PLANE_BYTES, WORKER_BYTES, FAULT_BYTES = 4_000_000, 1_500_000, 500_000
 """So much is read at most, so that an answer takes no longer on a cluster that is old and busy."""
@@ -63,23 +57,3 @@ def _stopped_at(records: list[Record]) -> float | None:
     """Returns when `down` began, if that has ended the cluster. After it, every answer would only say that."""
     booted = max((record[0] for record in records if record[4] == "boot"), default=0.0)
     return min((record[0] for record in records if record[4] == DOWN and record[0] > booted), default=None)
-
-
-def evidence_of_context(context: RunContext) -> Evidence:
-    """Does the same for a cluster that is up, in either world."""
-    world = context.world
-    if isinstance(world, ProcWorld):
-        return evidence_of_cluster(world.layout)
-    from cluster._world.sim import SimWorld  # commands do without the simulator
-    from cluster._world.sim.read_only_disk import ReadOnlySimDisk
-
-    whole, cluster = (world.whole, world.cluster) if isinstance(world, MemberWorld) else (world, HUB)
-    assert isinstance(whole, SimWorld)
-    records = [*JOURNAL_SPOOLING.select(whole.network.records, REASONS), *whole.fault_notes]
-    hosts = (host for name, host in whole.network.hosts.items() if cluster_of(name) == cluster)
-    machines = {split(host.name)[1]: split(host.machine.name)[1] for host in hosts}
-    evidence = evidence_of_world(records, machines, whole.time(), cluster)
-    objects = objects_on_disk(
-        context.spec, evidence.notes, lambda member: ReadOnlySimDisk(whole.disk_state(in_world(cluster, member)))
-    )
-    return replace(evidence, engine=context.spec.engine, objects=objects)

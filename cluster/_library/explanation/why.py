@@ -18,11 +18,9 @@ from cluster._experiments.why import answer, formats
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.loading import evidence_of_run
-from cluster._library.explanation.evidence import evidence_of_cluster, evidence_of_context
 from cluster._library.messages.gym_rules import refuse_in_round
 from cluster._world.member_world import MemberWorld
 from cluster._world.proc.layout import Layout
-from cluster._world.proc.world import ProcWorld
 
 if TYPE_CHECKING:
     from cluster._experiments.execution.context import RunContext
@@ -51,19 +49,29 @@ class Answer(answer.Answer):
 
 def evidence_in_folder(where: Path) -> Evidence:
     """Reads only files, so the cluster may be stopped or without a quorum. Raises UsageError in a round of the gym."""
+    from cluster._library.explanation.evidence import evidence_of_cluster  # a simulation does without this import
+
     layout = Layout.of(where)
     refuse_in_round(layout, "causes")  # even without its first step a chain names the place, which is half of the task
     return evidence_of_cluster(layout)
 
 
 def evidence_in_context(context: RunContext) -> Evidence:
+    from cluster._world.sim import SimWorld  # commands do without the simulator
+
     world = context.world
-    if isinstance(world, ProcWorld):
-        return evidence_in_folder(world.layout.root)
-    if isinstance(world, MemberWorld) and isinstance(world.whole, ProcWorld):
-        refuse_in_round(world.whole.layout, "causes")
-        return evidence_in_folder(world.whole.layout.members()[world.cluster].root)
-    return evidence_of_context(context)
+    whole = world.whole if isinstance(world, MemberWorld) else world
+    if isinstance(whole, SimWorld):
+        from cluster._library.explanation.simulated_evidence import evidence_of_simulation
+
+        return evidence_of_simulation(context)
+    from cluster._world.proc.world import ProcWorld
+
+    assert isinstance(whole, ProcWorld)
+    if isinstance(world, MemberWorld):
+        refuse_in_round(whole.layout, "causes")
+        return evidence_in_folder(whole.layout.members()[world.cluster].root)
+    return evidence_in_folder(whole.layout.root)
 
 
 def evidence_in_run(run: Run, cluster: str = "") -> Evidence:

@@ -38,6 +38,8 @@ SEGMENT = 1460
 INITIAL_WINDOW = 10 * SEGMENT
 """Bytes that arrive although no acknowledgement comes back."""
 RETRANSMISSION = Backoff(0.2, 120.0)
+SYN_RETRIES = Backoff(1.0, 64.0)
+"""A kernel repeats its SYN after 1, 3, 7 ... seconds."""
 BURST_SECONDS = 0.05
 """How much of a link with limited bandwidth one stream takes ahead."""
 FORTH, BACK = 0, 1

@@ -8,7 +8,7 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from itertools import accumulate, pairwise, takewhile
 from typing import NamedTuple
 
-from nodes._network.datapath.streams import SYN_RETRIES
+from nodes._network.datapath.shaping import SYN_RETRIES
 
 ANSWERED, REFUSED, RESET, WRONG, TIMEOUT = "answered", "refused", "reset", "wrong", "timeout"
 DROPPED, PAUSED = "dropped", "paused"

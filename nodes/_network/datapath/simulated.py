@@ -22,8 +22,7 @@ from cluster._world.host import Bus, Links
 from cluster._world.journal import Record
 from cluster._world.ruleset import RuleSet
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
-from nodes._network.datapath.shaping import BACK, FORTH, RETRANSMISSION, Flow, Stream, TrafficFaults
-from nodes._network.datapath.streams import SYN_RETRIES
+from nodes._network.datapath.shaping import BACK, FORTH, RETRANSMISSION, SYN_RETRIES, Flow, Stream, TrafficFaults
 from nodes.proxy.table import ServiceAddress
 
 ROUND_TRIP = (0.0004, 0.002)

@@ -16,20 +16,17 @@ from dataclasses import dataclass
 from functools import partial
 
 from cluster._base.address_plan import is_private
-from cluster._base.backoff import Backoff
 from cluster._base.cluster_names import split
 from cluster._world.proc.network.ports import is_taken, local_port
 from nodes._network.datapath.http_faults import filters, rules_on
 from nodes._network.datapath.listeners import Listener, Listeners, listen, open_socket
 from nodes._network.datapath.relay import Readers, Relay
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
-from nodes._network.datapath.shaping import BACK, FORTH, Flow, TrafficFaults
+from nodes._network.datapath.shaping import BACK, FORTH, SYN_RETRIES, Flow, TrafficFaults
 from nodes._network.datapath.silence import Silence, reset
 from nodes._network.datapath.wire import Wire
 from nodes.proxy.table import ServiceAddress
 
-SYN_RETRIES = Backoff(1.0, 64.0)
-"""A kernel repeats its SYN after 1, 3, 7 ... seconds."""
 GATE_AHEAD = 0.95
 """A gate has to open before the client's kernel tries again."""
 CONNECT_SECONDS = 130.0

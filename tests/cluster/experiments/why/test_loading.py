@@ -10,7 +10,7 @@ from cluster._experiments.execution.injector import undo
 from cluster._experiments.why.standing import evidence_of_world
 from cluster._kubernetes.client.client import Client
 from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.explanation.evidence import evidence_of_context
+from cluster._library.explanation.simulated_evidence import evidence_of_simulation
 from cluster._world.faults import Loss
 from cluster._world.hindrances import Hindrance
 from cluster._world.rpc import Rpc
@@ -24,7 +24,7 @@ def evidence_after(play):
     async def scenario():
         cluster = await RunningCluster.simulated(world, ClusterSpec(workers=1, timing=Timing(store_retransmit=0.2)))
         await play(world, cluster)
-        return evidence_of_context(cluster.context)
+        return evidence_of_simulation(cluster.context)
 
     with SimWorld(1) as world:
         return world.run(scenario())

@@ -1,0 +1,33 @@
+"""Gathers what a simulated cluster has recorded for `capstan why`, from the simulator's memory."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cluster._base.cluster_names import HUB, cluster_of, in_world, split
+from cluster._experiments.why.evidence import Evidence
+from cluster._experiments.why.standing import evidence_of_world
+from cluster._library.explanation.objects_on_disk import objects_on_disk
+from cluster._world.journal import JOURNAL_SPOOLING
+from cluster._world.member_world import MemberWorld
+from cluster._world.reasons import REASONS
+from cluster._world.sim import SimWorld
+from cluster._world.sim.read_only_disk import ReadOnlySimDisk
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.context import RunContext
+
+
+def evidence_of_simulation(context: RunContext) -> Evidence:
+    world = context.world
+    whole, cluster = (world.whole, world.cluster) if isinstance(world, MemberWorld) else (world, HUB)
+    assert isinstance(whole, SimWorld)
+    records = [*JOURNAL_SPOOLING.select(whole.network.records, REASONS), *whole.fault_notes]
+    hosts = (host for name, host in whole.network.hosts.items() if cluster_of(name) == cluster)
+    machines = {split(host.name)[1]: split(host.machine.name)[1] for host in hosts}
+    evidence = evidence_of_world(records, machines, whole.time(), cluster)
+    objects = objects_on_disk(
+        context.spec, evidence.notes, lambda member: ReadOnlySimDisk(whole.disk_state(in_world(cluster, member)))
+    )
+    return replace(evidence, engine=context.spec.engine, objects=objects)
