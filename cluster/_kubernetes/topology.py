@@ -12,13 +12,11 @@ from typing import Any
 
 from cluster._base import added_hosts
 from cluster._base.addresses import (
-    API_PORT,
     BALANCER,
     CLOUD,
     CLOUD_HOST,
     ETCD_CLIENT_PORT,
     host_ip,
-    machine_ip,
     split_machine,
 )
 from cluster._base.cluster_names import HUB
@@ -38,6 +36,7 @@ from cluster._base.config import (
 from cluster._base.timers import ELECTION, HEARTBEAT
 from cluster._world.host import Address
 from cluster._world.interface import Spec
+from cluster._world.proc.platform.endpoints import api_endpoint, api_url
 from store.engines import ENGINES
 
 PORTS = {
@@ -329,6 +328,11 @@ def _store_dependence(spec: ClusterSpec, i: int, *, https: bool) -> dict[str, An
     return settings
 
 
+def _api_place(spec: ClusterSpec, machine: str) -> dict[str, Any]:
+    address, port = api_endpoint(spec.subnet, machine)
+    return {"address": address, "port": port}
+
+
 def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None) -> list[Placement]:
     """The hosts of a master, except its member of the store."""
     timing = asdict(spec.timing if spec.federation is None else spec.timing.federated(spec.masters))
@@ -364,8 +368,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
             "pki": pki,
             "audit": None if folders.audit is None else dict(folders.audit),
             "https": {
-                "address": machine_ip(spec.subnet, machine),
-                "port": API_PORT,
+                **_api_place(spec, machine),
                 "cert": f"{pki}/apiserver-{i}.crt",
                 "key": f"{pki}/apiserver-{i}.key",
                 "client_ca": f"{pki}/ca.crt",
@@ -387,7 +390,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     ]
     for at, host in enumerate(hosts):
         if host.name in upstream_programs(spec):
-            url = f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
+            url = api_url(spec.subnet, machine)
             options = dict(spec.scheduler_config) if host.component == "scheduler" else {}
             upstream = _program_spec(spec, host.name, folders, **common, server=url, options=options)
             hosts[at] = Placement(host.name, machine, upstream)
@@ -437,9 +440,8 @@ def balancer_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Plac
     """Where the apiservers serve HTTPS: one address in front of them all, on a machine of its own."""
     if folders is None or not folders.pki or not spec.masters:
         return []
-    servers = [{"machine": m, "address": machine_ip(spec.subnet, m), "port": API_PORT} for m in masters(spec)]
-    here = {"address": machine_ip(spec.subnet, BALANCER), "port": API_PORT}
-    config = {**here, "servers": servers, "ca": f"{folders.pki}/ca.crt"}
+    servers = [{"machine": m, **_api_place(spec, m)} for m in masters(spec)]
+    config = {**_api_place(spec, BALANCER), "servers": servers, "ca": f"{folders.pki}/ca.crt"}
     failing_check = spec.timing.store_health_timeout
     # haproxy closes connections at the third failed check. A busy machine needs some seconds in any profile.
     config |= {"silence": 2 * failing_check, "drain": max(5.0, 2 * (spec.timing.balancer_check + failing_check))}

@@ -8,7 +8,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 FOR_PROCESSES = (
-    *("zmq", "uvloop", "aiohttp", "resource", "cryptography", "jwt"),
+    *("zmq", "uvloop", "aiohttp", "resource", "cryptography", "jwt", "psutil"),
     *(f"cluster._world.proc.{name}" for name in ("launch", "world", "transport", "supervisor", "sandbox", "volumes")),
     *(f"nodes._runtime.{name}" for name in ("forked", "process", "container_runtime", "programs")),
     "cluster._library.lifecycle.boot",
@@ -25,7 +25,7 @@ FOR_LATER = (
     "nodes._runtime.simulated_program",
 )
 """These come with the first option, manifest, pod, condition or fault."""
-SMALL_PARTS = ("layout", "platform", "remove_tree")
+SMALL_PARTS = ("layout", "platform", "platform.endpoints", "remove_tree")
 """All that a simulated cluster loads of the world of processes. These modules import no other part of it."""
 
 

@@ -1,4 +1,4 @@
-"""Where processes cannot run, the tour runs in the simulator, and its expectations can fail there too."""
+"""The tour also runs in the simulator, and its expectations can fail there too."""
 
 import json
 import subprocess
@@ -11,25 +11,17 @@ from cluster._entrances.cli import tour
 from cluster._entrances.cli.main import main
 from cluster._entrances.cli.tour_parts import shop, steps
 from cluster._entrances.python.handle import AsyncCluster
-from tests.proc.test_without_linux import SITE
+from tests.mac import imitating
 
 pytestmark = pytest.mark.proc
 
 ROOT = Path(__file__).resolve().parents[2]
-# The standard library reads the name of the system too, and would look for modules that only a real Mac has.
-AS_ON_MACOS = f"""{SITE}
-import asyncio, sys, sysconfig, urllib.request, uuid
-sysconfig.get_config_vars()
-sys.platform = "darwin"
-sys.path.insert(0, {str(ROOT)!r})
-import launch
-launch.main()
-"""
 
 
-def test_on_macos_the_tour_is_simulated_and_names_a_next_step_that_exists(tmp_path):
-    done = subprocess.run([sys.executable, "-c", AS_ON_MACOS, "tour"], cwd=tmp_path, capture_output=True, text=True)
-    assert done.stderr == "A cluster of real processes needs Linux, so this tour runs in the simulator.\n"
+def test_the_simulated_tour_works_on_macos_and_names_a_next_step_that_exists(tmp_path):
+    command = [sys.executable, str(ROOT / "launch.py"), "tour", "--world", "sim"]
+    done = subprocess.run(command, env=imitating(), cwd=tmp_path, capture_output=True, text=True)
+    assert done.stderr == ""
     assert done.returncode == 0, done.stdout
     assert "17 of 17 expectations held" in done.stdout
     assert "   When a pod of db hangs, web stays down* (web -> api -> db). " in done.stdout

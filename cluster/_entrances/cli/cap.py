@@ -16,7 +16,6 @@ from typing import Any
 
 import click
 
-from cluster._base.addresses import machine_ip
 from cluster._base.config import ClusterSpec, Etcd
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
@@ -48,8 +47,9 @@ from cluster._library.spec.option_names import cluster_option
 from cluster._library.spec.subnets import free_subnet
 from cluster._world.interface import World
 from cluster._world.proc.launch import down
+from cluster._world.proc.platform.endpoints import local_ip
 from cluster._world.proc.supervisor.os_process import is_alive
-from cluster._world.proc.supervisor.registry import ProcConfig
+from cluster._world.proc.supervisor.registry import ProcConfig, default_address
 from cluster._world.proc.world import ProcWorld
 from cluster._world.sim import SimWorld
 from store.engines import engine
@@ -215,8 +215,8 @@ def own_tree(spec: ClusterSpec) -> Iterator[Path]:
     _sweep(root)
     where = root / f"cap-{spec.engine}-{os.getpid()}"
     subnet = free_subnet(str(where))
-    machines = {m: machine_ip(subnet, m) for m in store_machines(spec).values()}
-    machines[CLIENT_MACHINE] = f"127.{subnet}.255.1"
+    machines = {m: default_address(m, subnet) for m in store_machines(spec).values()}
+    machines[CLIENT_MACHINE] = local_ip(f"127.{subnet}.255.1")
     preload = (engine(spec.engine).target.partition(":")[0], *ENGINE_MODULES.get(spec.engine, ()))
     config = ProcConfig(preload=tuple(dict.fromkeys(preload)), machines=machines, subnet=subnet)
     with temporary_processes(where, config):

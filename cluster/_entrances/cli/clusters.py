@@ -41,10 +41,8 @@ def ls_command(output: str) -> None:
     elif rows:
         cells = [(row.name, row.state, _size(row), row.folder, row.stop or "-") for row in rows]
         print(out.render_table(["NAME", "STATE", "SIZE", "FOLDER", "TO STOP IT"], cells))
-    elif sys.platform == "linux":
-        print(f"you have no cluster; `{command_line('up')}` starts one", file=sys.stderr)
     else:
-        print("you have no cluster, since a cluster of real processes needs Linux", file=sys.stderr)
+        print(f"you have no cluster; `{command_line('up')}` starts one", file=sys.stderr)
 
 
 def _rows() -> list[Row]:
@@ -55,7 +53,7 @@ def _rows() -> list[Row]:
         layout = Layout.of(where)
         if where.resolve() not in seen and not layout.member:
             seen.add(where.resolve())
-            # /proc does not show a cluster that runs in another container, but that cluster holds its lock.
+            # No process shows a cluster that runs in another container, but that cluster holds its lock.
             rows.append(_row(where, "up", cluster_command(where, "down")) if layout.is_up() else _row(where, "down"))
     return rows
 

@@ -79,11 +79,15 @@ def scenario_of_options(flags: dict[str, Any]) -> Scenario:
     return replace(with_pod_network(scenario, flags["pod_network"]), place="-f", nemesis=nemesis)
 
 
+def _require_linux() -> None:
+    require_linux("hunts and series of seeds on real processes", "give --world sim")
+
+
 def start(
     scenario: Scenario, seeds: range, seconds: float, flags: dict[str, Any], *, is_count: bool, as_json: bool
 ) -> int:
     """Begins a hunt, and returns its exit status. Raises UsageError before anything is written."""
-    require_linux()
+    _require_linux()
     options = _options(flags)
     if scenario.shape.pod_network is None:
         network, sentence = best_pod_network()
@@ -106,7 +110,7 @@ def _checked_folder(scenario: Scenario, seeds: range, flags: dict[str, Any], nam
 
 def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> int:
     """Carries out `run --seeds` on real processes, and returns its exit status."""
-    require_linux()
+    _require_linux()
     if flags["shrink"]:
         remedy = "leave it out; `hunt` shrinks the faults that it has drawn"
         raise UsageError("a fixed timeline is shrunk only in the simulator", place="--shrink", remedy=remedy)
@@ -136,7 +140,7 @@ def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> in
 
 def resume(file: str, flags: dict[str, Any], *, as_json: bool) -> int:
     """Goes on with the hunt in a folder."""
-    require_linux()
+    _require_linux()
     if file or flags["seed"] is not None or any(value for name, value in flags.items() if name not in _OF_RESUME):
         remedy = "give it only --for, --shrink-for, --first, --jobs or --dask"
         raise UsageError("the folder has the scenario and the seeds", place="--resume", remedy=remedy)

@@ -23,19 +23,11 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command, named_cluster, program, split_folder, typed_name
 from cluster._base.state_search import find_cluster
 from cluster._entrances.cli.command_table import COMMANDS as COMMANDS
-from cluster._entrances.cli.command_table import FIRST_HELP, SECTIONS
+from cluster._entrances.cli.command_table import FIRST_HELP
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._entrances.cli.help import print_version, write_commands, write_examples
 from cluster._world.proc.os_errors import explain
-from cluster._world.proc.platform import require_linux
 from cluster._world.wire import WireError
-
-_PORTABLE = frozenset(
-    {*SECTIONS["Experiments"], "ui", "image", "container", "create", "apply", "store", "certs", "secrets"}
-    | {"tour", "compile", "install", "ls", "help", "version", "completion", "doctor"}
-    | {"why", "logs"}  # with --run, they only read the files of a recorded run
-)
-"""Commands that can do something without real processes, and so on a system other than Linux."""
 
 
 class LazyGroup(click.Group):
@@ -60,8 +52,6 @@ class LazyGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        if args and args[0] in COMMANDS.keys() - _PORTABLE and not {"-h", "--help"} & set(args):
-            require_linux()
         ctx.meta["typed"] = tuple(args)
         return super().resolve_command(ctx, args)
 

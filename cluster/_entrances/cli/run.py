@@ -56,7 +56,6 @@ from cluster._library.experiments.runs import replaying
 from cluster._library.spec.option_names import renamed
 from cluster._library.spec.replacements import add_labs, check_labs
 from cluster._world.journal import Record
-from cluster._world.proc.platform import require_linux
 from cluster._world.wire import pack, unpack
 
 _WHY_DIFFERENT = {
@@ -166,7 +165,6 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     if programs_of(scenario.shape):  # before anything is written
         check_supported(scenario, chosen)
     if chosen == "proc":
-        require_linux()
         check_requirements(scenario, cluster_folder(flags["on"]) if flags["on"] else None)
     printer = RunPrinter(quiet=output == "json", details=flags["details"])
     place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)

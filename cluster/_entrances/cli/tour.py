@@ -34,7 +34,6 @@ from cluster._library.connection.running_cluster import opened
 from cluster._library.connection.session import STATE, suggest
 from cluster._library.lifecycle import boot
 from cluster._world.proc.launch import down
-from cluster._world.proc.platform import require_linux
 from cluster._world.sim import SimWorld
 from store.engines import engine
 
@@ -64,11 +63,6 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool, stor
     if keep and world == "sim":
         remedy = "leave out --keep or --world sim"
         raise UsageError("a simulated cluster ends with its command", place="--keep", remedy=remedy)
-    if keep or world == "proc":
-        require_linux()
-    elif world is None and not _can_run_processes():
-        print("A cluster of real processes needs Linux, so this tour runs in the simulator.", file=sys.stderr)
-        world = "sim"
     engine(store)
     tour = TourReport(quiet=as_json or output == "json", data={"world": world or "proc"})
     where = Path.cwd() / STATE / NAME
@@ -92,14 +86,6 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool, stor
     if not tour.failed:
         tour.write_line(_next_steps())
     return 1 if tour.failed else 0
-
-
-def _can_run_processes() -> bool:
-    try:
-        require_linux()
-    except UsageError:
-        return False
-    return True
 
 
 @contextmanager

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
-from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.config import ClusterSpec, Member
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.cluster_hosts import (
@@ -23,6 +22,7 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import ClusterPaths, Placement, agent_hosts, placements, workers
 from cluster._world.interface import World
 from cluster._world.member_world import MemberWorld
+from cluster._world.proc.platform.endpoints import api_url
 
 _POLL_INTERVAL = 0.1
 
@@ -90,7 +90,7 @@ def cluster_object(name: str, member: Member, spec: ClusterSpec) -> Object:
         "metadata": {"name": name, "labels": dict(member.labels), "annotations": {names.APISERVERS: str(spec.masters)}},
         "spec": {
             "syncMode": "Pull" if member.pull else "Push",
-            "apiEndpoint": f"https://{machine_ip(spec.subnet, BALANCER)}:{API_PORT}",
+            "apiEndpoint": api_url(spec.subnet),
             **{field: value for field, value in places.items() if value},
         },
     }

@@ -28,7 +28,6 @@ from cluster._library.injection.custody import SharedCustody
 from cluster._library.lifecycle.subfolders import refuse_from_below
 from cluster._library.notices import notice
 from cluster._world.interface import World
-from cluster._world.proc.platform import require_linux
 
 if TYPE_CHECKING:
     from cluster._experiments.execution.injector import Entry, Injector
@@ -266,7 +265,6 @@ def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | 
     """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
     from cluster._library.lifecycle.keeper import Keeper
 
-    require_linux()
     if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
         raise UsageError(
             "the first arguments are a name and a directory", place="up", remedy="up(masters=3, workers=2)"

@@ -27,7 +27,6 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import apiservers, etcd_of, members
 from cluster._world.faults import Link
 from cluster._world.proc.layout import Layout
-from cluster._world.proc.platform import require_linux
 from cluster._world.rpc import Rpc
 from cluster._world.ruleset import RuleSet
 
@@ -102,7 +101,6 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
         return stored_spec(json.loads(file.read_bytes()), place=name)
     except FileNotFoundError:
         if not has_run(path):
-            require_linux()
             others = ", ".join(sorted({found.name for found in visible_clusters(path.parent.parent)} - {path.name}))
             remedy = f"start one with {suggest(path, 'up')}" + (f", or name one of: {others}" if others else "")
             remedy += elsewhere(path)

@@ -36,6 +36,7 @@ from cluster._world.proc.launch import end_orphans, is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.blocked_ports import blocked_ports
 from cluster._world.proc.os_errors import explain
+from cluster._world.proc.platform import IS_LINUX
 from cluster._world.proc.process_table import root_processes
 
 
@@ -71,7 +72,8 @@ async def _examine(layout: Layout, *, is_member: bool) -> list[Finding]:
         with looking_at("images"):
             found += check_images(where)
     if not exists(layout):
-        return [*found, *check_limits(ClusterSpec()), *check_namespaces(), *check_interception()]
+        found += check_limits(ClusterSpec())
+        return [*found, *check_namespaces(), *check_interception()] if IS_LINUX else found
     with looking_at("folder"):
         found += check_private(where)
         layout.check_version()

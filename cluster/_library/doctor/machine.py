@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import os
-import re
 import resource
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.addresses import API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT, host_ip, machine_ip
+from cluster._base.addresses import ETCD_CLIENT_PORT, ETCD_PEER_PORT, host_ip, machine_ip
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import PORTS, ClusterPaths, Placement, placements, upstream_programs
 from cluster._library.doctor.finding import Finding
 from cluster._library.spec.packs import count_processes
+from cluster._world.proc.platform import IS_LINUX
+from cluster._world.proc.platform.endpoints import api_endpoint
 from cluster._world.proc.process_table import listener, name_of
 from cluster._world.proc.programs import find_program
 from cluster._world.proc.supervisor.registry import is_free
@@ -36,9 +37,11 @@ def check_ports(spec: ClusterSpec, running: Collection[str] = ()) -> Iterator[Fi
     wanted: dict[tuple[str, int], str] = {}
     for host in _hosts(spec):
         if host.component not in PORTS:
-            continue  # an added host takes any free port
-        for port in (PORTS[host.component], *((API_PORT,) if host.component in ("apiserver", "balancer") else ())):
-            wanted.setdefault((machine_ip(spec.subnet, host.machine), port), host.name)
+            continue  # an added host takes any free port on the bus
+        if IS_LINUX:  # and so do all hosts where they share one address
+            wanted.setdefault((machine_ip(spec.subnet, host.machine), PORTS[host.component]), host.name)
+        if host.component in ("apiserver", "balancer"):
+            wanted.setdefault(api_endpoint(spec.subnet, host.machine), host.name)
         if host.component == "store" and spec.runs_etcd:
             own = host_ip(spec.subnet, host.name)
             wanted |= {(own, port): host.name for port in (ETCD_CLIENT_PORT, ETCD_PEER_PORT)}
@@ -80,9 +83,11 @@ def check_limits(spec: ClusterSpec) -> Iterator[Finding]:
 
 def _available_memory() -> int:
     """Bytes; negative if unknown."""
+    import psutil
+
     limits = [_control_group("memory.max")]
     with suppress(OSError):
-        limits += [1024 * int(kb) for kb in re.findall(r"MemAvailable: +(\d+)", Path("/proc/meminfo").read_text())]
+        limits.append(psutil.virtual_memory().available)
     return min((limit for limit in limits if limit >= 0), default=-1)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
+from cluster._world.proc.platform import require_linux
 
 
 def best_pod_network() -> tuple[str, str]:
@@ -21,6 +22,7 @@ def described(pod_network: str) -> str:
 
 def require_private_network(place: str) -> None:
     """Raises UsageError if this machine allows no private pod network."""
+    require_linux("private networks of pods", "give --pod-network loopback", place=place)
     from cluster._world.proc.netns import support
 
     if why := support.unavailable():

@@ -21,6 +21,7 @@ from cluster._experiments.scenario.own_client import missing_extras
 from cluster._kubernetes.topology import upstream_programs
 from cluster._library.connection.session import load_spec
 from cluster._library.experiments.pod_network_choice import require_private_network
+from cluster._world.proc.platform import require_linux
 
 
 def with_own_images(scenario: Scenario) -> Scenario:
@@ -85,6 +86,7 @@ def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry
 def _check_runtime(scenario: Scenario, cluster: Path | None) -> None:
     from cluster._world.proc.sandbox import support
 
+    require_linux("the real images of this scenario", place=scenario.place)
     text = "this scenario needs real images, which do not run"
     if cluster is not None:
         if (runtime := load_spec(cluster).runtime) != "container":

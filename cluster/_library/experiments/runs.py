@@ -51,7 +51,6 @@ from cluster._library.experiments.results import Result
 from cluster._library.injection.fault_list import beside_hosts, label
 from cluster._library.notices import notice, warn_of_secrets
 from cluster._world.proc.layout import Layout
-from cluster._world.proc.platform import require_linux
 
 if TYPE_CHECKING:
     from cluster._world.proc.world import ProcWorld
@@ -466,7 +465,6 @@ def _prepare(
     more: Sequence[str] = (),
 ) -> tuple[int, RunEnvironment]:
     if world == "proc":
-        require_linux()
         check_requirements(scenario, cluster)
     seed = scenario.seed if seed is None else seed
     environment = RunEnvironment(

@@ -82,7 +82,7 @@ class SweepDriver:
         check_size([len(each.values) for each in options.fields], options.seeds, OPTION)
         self.world = runs.world_for_seeds(scenario, options.world)
         if self.world == "proc":
-            require_linux()
+            require_linux("sweeps on real processes", "give --world sim")
             if options.schedule:
                 raise UsageError("is for the simulator only", place="--schedule", remedy="leave it out")
             scenario = with_pod_network(scenario, runs.pod_network_of_hunt(scenario, file, "proc"))

@@ -60,6 +60,8 @@ from cluster._library.spec.packs import count_processes, describe_packs
 from cluster._library.spec.store_options import describe_repairs
 from cluster._world.proc.launch import clear_up, down, end_orphans, is_running, launch
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform import IS_LINUX, offering_the_simulator
+from cluster._world.proc.platform.endpoints import local_ip
 from cluster._world.proc.programs import check_programs
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.retention import JOURNAL_FILE_BYTES
@@ -140,7 +142,8 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
     try:
         await world.close()
         async with Session.at(where) as session:
-            await complete(session, [p.name for p in placed], stamp, wait=boot.wait)
+            with offering_the_simulator():
+                await complete(session, [p.name for p in placed], stamp, wait=boot.wait)
     except BaseException:
         if stop_on_failure and is_running(Layout.of(where)):
             down(where)
@@ -238,6 +241,7 @@ def _cores(*, replaced: bool = False) -> str:
 
 
 def endpoint(spec: ClusterSpec, placement: Placement) -> tuple[str, int]:
+    """Returns a host's place on the bus, where each machine has an address of its own."""
     return machine_ip(spec.subnet, placement.machine), PORTS[placement.component]
 
 
@@ -246,9 +250,8 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
     machines = {m: machine_ip(spec.subnet, m) for m in (*masters(spec), *workers(spec), *store_machines(spec).values())}
     machines[BALANCER] = machine_ip(spec.subnet, BALANCER)
     machines[CLIENT_MACHINE] = f"127.{spec.subnet}.255.1"
-    first = {
-        endpoint(spec, p): p for p in reversed(placements(spec)) if p.component in PORTS
-    }  # an added host, and a second member on a machine, get any free port
+    # An added host, a second member on a machine, and hosts that all share one address, get any free port.
+    first = {endpoint(spec, p): p for p in reversed(placements(spec)) if p.component in PORTS and IS_LINUX}
     placed = list(reversed(first.values()))
     ports = {p.name: PORTS[p.component] for p in placed}
     places = {p.name: p.machine for p in placed}
@@ -260,7 +263,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
     )
     return ProcConfig(
         preload=preload if spec.federation is None else (*preload, FEDERATION),
-        machines=machines,
+        machines={machine: local_ip(ip) for machine, ip in machines.items()},
         ports=ports,
         places=places,
         subnet=spec.subnet,
@@ -284,7 +287,8 @@ async def start_cluster(
         audit_policy.save_policy(where, audit)
         make_identities(where, spec, days)
         placed = placements(spec, folders(where, world))
-        await asyncio.gather(*(world.start(p.name, p.machine, p.spec) for p in placed))
+        with offering_the_simulator():
+            await asyncio.gather(*(world.start(p.name, p.machine, p.spec) for p in placed))
     except BaseException:
         await world.close()
         down(where)

@@ -9,7 +9,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cluster._base.addresses import API_PORT, BALANCER, CLUSTER_DOMAIN, host_ip, machine_ip, split_machine
+from cluster._base.addresses import BALANCER, CLUSTER_DOMAIN, host_ip, machine_ip, split_machine
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.durable import replace_file
@@ -19,6 +19,7 @@ from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.topology import masters, members, workers
 from cluster._library.connection.session import load_members, load_spec
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform.endpoints import api_url, local_ip
 
 if TYPE_CHECKING:
     from cluster._kubernetes.pki.certificate_store import CertificateRequest, CertificateStore
@@ -30,8 +31,8 @@ DAYS = 365
 
 
 def _addresses(spec: ClusterSpec, machine: str) -> tuple[str, ...]:
-    """Returns a machine's address on loopback, and on a private pod network also its address there."""
-    return tuple(dict.fromkeys((machine_ip(spec.subnet, machine), spec.addresses.machine_ip(machine))))
+    """Returns the address that a machine binds, and the one by which pods and the API know it if that is another."""
+    return tuple(dict.fromkeys((local_ip(machine_ip(spec.subnet, machine)), spec.addresses.machine_ip(machine))))
 
 
 def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
@@ -86,7 +87,7 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
         return write_federation_kubeconfig(where, spec)
     name = where.name
     servers = {
-        name if machine == BALANCER else f"{name}-{machine}": f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
+        name if machine == BALANCER else f"{name}-{machine}": api_url(spec.subnet, machine)
         for machine in (BALANCER, *masters(spec))
     }
     text = kubeconfig(name, servers, store.read_pair(CA).cert, store.read_pair(ADMIN))
@@ -103,7 +104,7 @@ def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) 
     clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub).members()}
     for name, spec in {HUB: hub_spec or load_spec(hub), **load_members(hub)}.items():
         store = CertificateStore(folders[name].root / PKI)
-        server = f"https://{machine_ip(spec.subnet, BALANCER)}:{API_PORT}"
+        server = api_url(spec.subnet)
         clusters[name] = {name: server}, store.read_pair(CA).cert, store.read_pair(ADMIN)
     replace_file(hub / KUBECONFIG, of_clusters(clusters).encode(), 0o600, sync=False)
 

@@ -1,8 +1,8 @@
 """Knows where this account's clusters are, and words the reminders of those that still run.
 
-/proc shows the running clusters, whichever program or release has started them. A stopped cluster leaves no trace
-there, so each start also notes its folder as a link in the user's state folder. A link is only a hint: it counts while
-a cluster is there, and is removed otherwise.
+The process table shows the running clusters, whichever program or release has started them. A stopped one leaves no
+trace there, so each start also notes its folder as a link in the user's state folder. A link is only a hint: it counts
+while a cluster is there, and is removed otherwise.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from pathlib import Path
 
 from cluster._base.program import cluster_command, command_line
 from cluster._base.state_search import STATE, is_cluster, is_searched, visible_clusters
-from cluster._world.proc.process_table import FORK_SERVER, name_of, root_processes
+from cluster._world.proc.process_table import FORK_SERVER, root_processes
 
 MOST_NAMED = 3
 """A reminder names so many clusters, and counts the others."""
@@ -47,24 +47,13 @@ def running_clusters() -> list[Running]:
     # A process shows the real path of its folder, which differs if `.capstan` is a link to another disk.
     named = {os.path.realpath(where): where for where in (*remembered(), *reversed(visible))}
     found = []
-    for folder in _working_folders():
-        where = named.get(folder, Path(folder))
-        if where in visible or is_searched(where):
-            firsts = [process for process in root_processes(where) if process.name == FORK_SERVER]
-            # While `up` imports, its first process waits in the user's own folder.
-            found += [Running(where, p.pid, p.orphaned) for p in firsts if p.orphaned or (where / "run").is_dir()]
+    for process in root_processes():
+        where = named.get(process.folder, Path(process.folder))
+        # While `up` imports, its first process waits in the user's own folder.
+        if process.name == FORK_SERVER and (process.orphaned or (where / "run").is_dir()):
+            if where in visible or is_searched(where):
+                found.append(Running(where, process.pid, process.orphaned))
     return sorted(found, key=lambda each: (each.where not in visible, not each.has_name, each.where))
-
-
-def _working_folders() -> set[str]:
-    """Returns the folders of this account in which a process with the name of a cluster's first one works."""
-    folders = set()
-    for entry in os.listdir("/proc") if os.path.isdir("/proc") else ():
-        with suppress(OSError):  # it has ended, or is another account's
-            link = f"/proc/{entry}/cwd"
-            if entry.isdecimal() and name_of(int(entry)) == FORK_SERVER and os.stat(link).st_uid == os.geteuid():
-                folders.add(os.readlink(link).removesuffix(" (deleted)"))
-    return folders
 
 
 def remember(where: Path) -> None:

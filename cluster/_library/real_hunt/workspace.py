@@ -45,7 +45,7 @@ class WorkerLost(Exception):
 async def serve(token: str, method: Callable[..., Any], arguments: Sequence[Any], dask_worker: Any) -> Any:
     """Calls a method of a workspace. Dask runs this in the worker's event loop, and supplies the last argument."""
     if method is Workspace.reserve and token not in _open:
-        require_linux()
+        require_linux("the workers of a hunt on real processes", "start this Dask worker on another computer")
         _open[token] = Workspace(Path(dask_worker.local_directory).parent / f"capstan-{os.geteuid()}", token)
     if (workspace := _open.get(token)) is None:
         raise WorkerLost("it has restarted, or has had no call from the hunt for too long")

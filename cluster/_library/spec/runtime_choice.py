@@ -9,12 +9,16 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._library.notices import notice
 from cluster._world.proc.machine_resolver import NAME_SERVER, machine_resolver
+from cluster._world.proc.platform import IS_LINUX, require_linux
 
 LOST = "no real images, and pods see and can change your files, at their own paths"
 
 
 def default_runtime() -> str:
-    """Returns `container`, or where the kernel forbids it `process`, with a notice of what is lost."""
+    """Returns `container`, or else the best that this machine has, with a notice of what is lost."""
+    if not IS_LINUX:
+        notice("pods are simulated here and run no programs, because real ones need Linux (--runtime simulated)")
+        return "simulated"
     from cluster._world.proc.sandbox import support
 
     if why := support.unavailable():
@@ -29,7 +33,7 @@ def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any
     if flags.get("runtime") == "container" and "runtime" not in given:
         chosen["runtime"] = default_runtime()
     if "dns" in flags and "dns" not in given:
-        chosen["dns"] = flags["runtime"] != "simulated" and flags["workers"] > 0
+        chosen["dns"] = (flags | chosen)["runtime"] != "simulated" and flags["workers"] > 0
         # Without kube-dns pods find the names of the outside world, and a default must not take that away.
         if chosen["dns"] and "dns_upstream" not in given and NAME_SERVER.search(machine_resolver()):
             chosen["dns_upstream"] = "/etc/resolv.conf"
@@ -46,6 +50,10 @@ def _check_namespaces() -> None:
 
 def check_runtime(spec: ClusterSpec) -> None:
     """Raises UsageError if this machine or the other options rule out the runtime, and warns of what it lacks."""
+    if spec.addresses.private:
+        require_linux("private networks of pods", "give --pod-network loopback", place="--pod-network private")
+    if spec.runtime != "simulated":
+        require_linux("pods that run programs", "give --runtime simulated", place=f"--runtime {spec.runtime}")
     if spec.runtime == "container":
         _check_namespaces()
     if spec.pull and spec.runtime != "container":

@@ -12,6 +12,8 @@ from contextlib import suppress
 from cluster._base.addresses import machine_ip
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import PORTS
+from cluster._world.proc.platform import IS_LINUX
+from cluster._world.proc.platform.endpoints import FIRST_PORT, LOCALHOST, claim_endpoint, port_block
 
 CLAIM_SECONDS = 60.0
 """How long a subnet is kept for the cluster that chose it: longer than that takes to bind its ports."""
@@ -37,8 +39,10 @@ def free_subnet(name: str, taken: Collection[int] = ()) -> int:
 
 
 def _is_unused(subnet: int) -> bool:
-    from cluster._world.proc.supervisor.registry import FIRST_PORT, default_address, is_free
+    from cluster._world.proc.supervisor.registry import default_address, is_free
 
+    if not IS_LINUX:
+        return all(is_free(LOCALHOST, port) for port in port_block(subnet) if port != claim_endpoint(subnet)[1])
     if not is_free(default_address("added", subnet), FIRST_PORT):  # a cluster of added hosts has no master
         return False
     return all(is_free(machine_ip(subnet, m), port) for m in ("master-0", "worker-0") for port in PORTS.values())
@@ -46,8 +50,8 @@ def _is_unused(subnet: int) -> bool:
 
 def _claim(subnet: int, name: str) -> bool:
     """Keeps two clusters that start at the same time from both finding the same ports unused."""
-    with suppress(OSError), socket.socket(socket.AF_UNIX) as claim:
-        claim.bind(f"\0capstan-subnet-{subnet}")
+    with suppress(OSError), socket.socket() as claim:
+        claim.bind(claim_endpoint(subnet))
         _claims[subnet] = name, time.monotonic(), claim.detach()
         return True
     return False

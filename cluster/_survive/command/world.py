@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE
@@ -20,7 +19,7 @@ from cluster._kubernetes.api import views
 from cluster._library.experiments.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._survive.application.model import Application
 from cluster._survive.phrases import listed
-from cluster._world.proc.platform import require_linux
+from cluster._world.proc.platform import IS_LINUX, require_linux
 
 
 def choose_world(application: Application, wanted: str, directory: Path) -> tuple[str, list[str]]:
@@ -35,7 +34,7 @@ def choose_world(application: Application, wanted: str, directory: Path) -> tupl
             raise UsageError(f"{variable} has no effect on real containers", place="--world proc", remedy="--world sim")
         return "sim", [f"Only the simulator reads {variable}."]
     if wanted:
-        require_linux()
+        require_linux("real containers", "give --world sim", place="--world proc")
     elif why := _obstacle():
         return "sim", [f"Real containers do not run here, because {why}."]
     own = set() if wanted else _only_named_alike(application)
@@ -67,7 +66,7 @@ def choose_pod_network(wanted: str, world: str) -> tuple[str, list[str]]:
 
 
 def _obstacle() -> str:
-    if sys.platform != "linux":
+    if not IS_LINUX:
         return "they need Linux"
     from cluster._world.proc.sandbox import support
 

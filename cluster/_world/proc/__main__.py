@@ -12,9 +12,7 @@ import os
 import pkgutil
 import socket
 import sys
-import traceback
 from contextlib import suppress
-from typing import NoReturn
 
 from cluster._base.address_plan import AddressPlan
 from cluster._base.config import parse
@@ -25,10 +23,6 @@ from cluster._world.proc.supervisor import control_server, fork_server, prefork,
 from cluster._world.proc.supervisor.os_process import many_files, set_process_name
 from cluster._world.proc.supervisor.registry import ProcConfig
 from cluster._world.proc.supervisor.supervisor import SupervisorContext
-
-COLLECT = (4_000, 1, 200)
-"""The garbage collector's thresholds. Messages are freed by reference counts, so there is little for it to find, and
-the default of 700 objects costs time for nothing. A middle generation of 400,000 held the loop for 0.4 s."""
 
 
 def main() -> None:
@@ -52,14 +46,12 @@ def main() -> None:
         netns_server = server.start(layout.netns, AddressPlan(config.subnet, True, config.member_ranges).usual_subnet)
     listener = fork_server.listen(layout)
     to_server, to_supervisor = socket.socketpair()
-    gc.freeze()
-    gc.set_threshold(*COLLECT)
-    gc.enable()
+    child.begin_collecting()
     pid = os.fork()
     if pid == 0:
         to_supervisor.close()
         listener.close()
-        _supervise(SupervisorContext(layout, config, to_server), ready)
+        control_server.supervise(SupervisorContext(layout, config, to_server), ready)
     to_server.close()
     os.close(ready)
     set_process_name("fork-server")
@@ -78,24 +70,6 @@ def _receive(fd: int) -> tuple[str, ProcConfig, int, int]:
     with suppress(ImportError):  # no wheel for this platform
         importlib.import_module("uvloop")
     return directory, config, lock, ready
-
-
-def _supervise(context: SupervisorContext, ready: int) -> NoReturn:
-    """In the child. It is not killed with the fork server, because it cleans up when their socket closes."""
-
-    def report_ready() -> None:
-        os.write(ready, b"up")
-        os.close(ready)
-
-    status = 1
-    try:
-        child.run_event_loop(control_server.serve(context, report_ready))
-        status = 0
-    except BaseException:
-        traceback.print_exc()
-    finally:
-        sys.stderr.flush()
-        os._exit(status)
 
 
 if __name__ == "__main__":

@@ -26,9 +26,19 @@ from cluster._world.proc.transport.network_state import NetworkState
 BEGUN, RECOVERED, LISTENING = START_STEPS = ("begun", "recovered", "listening")
 """Reported to the supervisor: the component has run up to its first wait; it has noted that its disk is read; that its
 port is bound."""
+_COLLECT = (4_000, 1, 200)
+"""The garbage collector's thresholds. Messages are freed by reference counts, so there is little for it to find, and
+the default of 700 objects costs time for nothing. A middle generation of 400,000 held the loop for 0.4 s."""
 _BATCH_COLLECT = (25_000, 1, 32)
 """The garbage collector's thresholds where pauses of 50 ms do no harm. Most objects of a burst are then freed before it
-looks at them. A full collection comes after as many new objects as with the thresholds of `__main__.py`."""
+looks at them. A full collection comes after as many new objects as with the usual thresholds."""
+
+
+def begin_collecting() -> None:
+    """Starts the garbage collector after the imports, whose objects it then leaves alone."""
+    gc.freeze()
+    gc.set_threshold(*_COLLECT)
+    gc.enable()
 
 
 def main(control: socket.socket, name: str) -> None:

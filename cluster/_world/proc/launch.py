@@ -18,13 +18,14 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._world.proc.layout import HALF_WIPED, Layout
 from cluster._world.proc.leftovers import clear_leftovers
-from cluster._world.proc.platform import require_linux
+from cluster._world.proc.platform import can_fork_safely, offering_the_simulator
 from cluster._world.proc.process_table import FORK_SERVER, RootProcess, root_processes
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.control_protocol import call_blocking
 from cluster._world.proc.supervisor.os_process import descendants, is_alive
 from cluster._world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 from cluster._world.proc.supervisor.registry import ProcConfig, default_address, is_free
+from cluster._world.proc.supervisor.spawn import start_fork_server
 from cluster._world.proc.supervisor.strays import end_strays_of_cluster
 from cluster._world.proc.supervisor.template import Template
 from cluster._world.proc.world import ProcWorld
@@ -43,7 +44,6 @@ def launch(
     """Start a tree in `directory` and wait until its supervisor answers. It outlives the calling process.
 
     UsageError if it is up already, a port is in use, the folder is of another version, or the tree fails."""
-    require_linux()
     layout = Layout.of(directory)
     config = config if isinstance(config, ProcConfig) else parse(ProcConfig, config or {}, place="proc")
     layout.refuse_member("does not start alone", "federation up")
@@ -54,7 +54,8 @@ def launch(
         _check_ports(config)
         end_strays_of_cluster(layout.root)
         layout.prepare()
-        _start(layout, config, lock, cores, template)
+        with offering_the_simulator():
+            _start(layout, config, lock, cores, template)
     finally:
         os.close(lock)
     return ProcWorld(layout.root)
@@ -123,7 +124,9 @@ def _start(layout: Layout, config: ProcConfig, lock: int, cores: str, template: 
     with open(log, "ab") as out:
         begin = out.tell()
         fds = lock, on_ready, out.fileno()
-        if template is not None:
+        if not can_fork_safely():
+            process = start_fork_server(layout.root, asdict(config), fds, cores)
+        elif template is not None:
             template.fork(layout.root, asdict(config), fds, cores)
         else:
             prefork = prefork_pool.pop() if prefork_pool else PreforkProcess(cores=cores)

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 
 from cluster._base.errors import UsageError
 from cluster._world.proc.network import seccomp
+from cluster._world.proc.platform import require_linux
 
 _FROM_KUBERNETES = "conda-forge's package kubernetes-server has it, and so has https://kubernetes.io/releases/download"
 _SOURCES = {"etcd": "Debian and Ubuntu have it in the package etcd-server, and conda-forge in the package etcd"}
@@ -25,6 +26,7 @@ def find_program(name: str) -> str:
 def check_programs(names: Iterable[str]) -> None:
     """Raises UsageError if one of these programs is missing, or if network faults could not reach it here."""
     for name in dict.fromkeys(names):
+        require_linux(f"hosts that run {name}", "use Capstan's own component in its place")
         find_program(name)
         if why := seccomp.unavailable():
             remedy = "see what intercepting traffic needs in docs/reference/faults.md#what-is-reached"

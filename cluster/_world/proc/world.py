@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import socket
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
@@ -25,6 +24,7 @@ from cluster._world.proc import reason_files
 from cluster._world.proc.host import HostHandle, build_host
 from cluster._world.proc.journal import GATHER, read_all, read_one
 from cluster._world.proc.layout import ON_NODE, Layout
+from cluster._world.proc.platform.sockets import nonblocking_unix_socket
 from cluster._world.proc.process_table import root_processes
 from cluster._world.proc.supervisor.control_protocol import (
     STATES,
@@ -178,8 +178,7 @@ class ProcWorld:
         if ON_NODE in os.environ and os.environ[ON_NODE] == str(self.layout.netns.resolve()):
             text = "this needs the cluster's message bus, which does not reach into a node of the pod network private"
             raise UsageError(text, remedy="use kubectl on the node, or call this outside of `run-on`", status=1)
-        sock = socket.socket(socket.AF_UNIX)
-        sock.setblocking(False)
+        sock = nonblocking_unix_socket()
         network = NetworkState(sock, on_end=lambda: self._supervisor_gone(name))
         loop = asyncio.get_running_loop()
         try:

@@ -21,7 +21,7 @@ from cluster._library.notices import notice
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.os_errors import explain
-from cluster._world.proc.platform import require_linux
+from cluster._world.proc.platform import IS_LINUX
 
 
 @click.command("doctor")
@@ -33,11 +33,6 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
 
     Exit status 1 if there is an error; warnings alone give 0."""
     layout = Layout.of(folder(cluster))
-    try:
-        require_linux()
-    except UsageError:
-        _say_what_works(cluster, output)
-        return 0
     found, tried = await examine(layout), list[Finding]()
     # A repair may bring more to light; each kind is tried once.
     while fix and (todo := [f for f in found if f.fix and f.remedy not in [done.remedy for done in tried]]):
@@ -64,7 +59,8 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
         head = f"there is no cluster {cluster!r} here" if state == "absent" else f"cluster {cluster!r} is {state}"
         print(f"{head}; {len(found) or 'no'} {'problem' if len(found) == 1 else 'problems'} found")
         if state == "absent" and not found:
-            print(f"this machine allows real containers; `{command_line('up')}` starts a cluster")
+            allowed = "real containers" if IS_LINUX else "real processes with simulated pods"
+            print(f"this machine allows {allowed}; `{command_line('up')}` starts a cluster")
         sys.stdout.flush()  # the notes come last, also in a log that has both streams
         if is_above(layout.root):
             notice(f"that cluster belongs to {layout.root.parent.parent}")
@@ -76,22 +72,6 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
 def _as_data(finding: Finding) -> dict[str, str]:
     row = {name: getattr(finding, name) for name in ("level", "area", "problem", "lost", "remedy")}
     return row | {"why": finding.why} if finding.why else row
-
-
-def _say_what_works(cluster: str, output: str) -> None:
-    if output == "json":
-        print(out.to_json({"cluster": cluster, "state": "unsupported", "findings": [], "fixed": []}))
-        return
-    print(
-        f"this system ({sys.platform}) runs the simulator: `{command_line('tour')}`, `run`, `hunt` and `survive` in the"
-        " simulated world, `check`, `report` and the labs",
-        "`up`, real containers and the gym need Linux, such as a virtual machine or the dev container"
-        " (docs/start/install.md)",
-        sep="\n",
-        flush=True,
-    )
-    for line in _advice():
-        notice(line)
 
 
 def _advice() -> list[str]:

@@ -19,7 +19,6 @@ import aiohttp
 from aiohttp import web
 from yarl import URL
 
-from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.durable import replace_file
 from cluster._entrances.testing.stale_cache.refusals import Attempt, Refusals, name_in
 from cluster._kubernetes.api.meta import Object, revision_of
@@ -29,6 +28,7 @@ from cluster._kubernetes.pki.certificate_store import CA, CertificateStore
 from cluster._kubernetes.pki.kubeconfig import kubeconfig
 from cluster._library.connection.session import load_spec
 from cluster._library.lifecycle.certificates import ADMIN, PKI
+from cluster._world.proc.platform.endpoints import api_url
 
 PATH = re.compile(r"/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/[^/]+(?!/(?:status|finalize)$))?/([^/]+)(/[^/]+)?(/.*)?")
 BOOKKEEPING = ("", "events", "leases", "kopfpeerings", "clusterkopfpeerings")
@@ -130,7 +130,7 @@ class Proxy:
         self._as_admin.load_cert_chain(store.cert_path(ADMIN), store.key_path(ADMIN))
         inward = ssl.create_default_context(cafile=store.cert_path(CA)) if pod_host else self._as_admin
         outward = _server_context(store, config.with_suffix(".pem"), pod_host)
-        self._api = f"https://{machine_ip(load_spec(cluster).subnet, BALANCER)}:{API_PORT}"
+        self._api = api_url(load_spec(cluster).subnet)
         app = web.Application(client_max_size=8 << 20)
         app.router.add_route("*", "/{path:.*}", self._serve)
         runner = web.AppRunner(app, access_log=None, handler_cancellation=True, shutdown_timeout=1.0)

@@ -22,13 +22,14 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
 )
 from cluster._kubernetes.apiserver.rest.simple_http import CACHE_CONTROL, MAX_UNCOMPRESSED, body_parts
 from cluster._kubernetes.apiserver.rest.streaming import websocket
+from cluster._world.proc.platform.sockets import TCP_KEEPIDLE
 
 MAX_BUFFERED_BYTES = 16 << 20
 """Bytes of a stream that wait for a slow client. Beyond that it is disconnected: it can list again, and must not use up
 the server's memory."""
 WRITE_TIMEOUT = 60.0
 """Seconds for one write, after which a client that does not read is disconnected."""
-KEEPALIVE_OPTIONS = {socket.TCP_KEEPIDLE: 30, socket.TCP_KEEPINTVL: 10, socket.TCP_KEEPCNT: 3}
+KEEPALIVE_OPTIONS = {TCP_KEEPIDLE: 30, socket.TCP_KEEPINTVL: 10, socket.TCP_KEEPCNT: 3}
 """After 30 idle seconds three probes, every 10 seconds: then an unreachable client counts as gone."""
 MAX_MESSAGE_BYTES = 4 << 20
 """Bytes of one WebSocket message."""
@@ -79,9 +80,10 @@ def enable_keepalive(transport: asyncio.BaseTransport | None) -> None:
     """Let the system probe an idle connection."""
     end = None if transport is None else transport.get_extra_info("socket")
     if end is not None:
-        end.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        for option, value in KEEPALIVE_OPTIONS.items():
-            end.setsockopt(socket.IPPROTO_TCP, option, value)
+        with suppress(OSError):  # macOS refuses options once the client has reset the connection
+            end.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            for option, value in KEEPALIVE_OPTIONS.items():
+                end.setsockopt(socket.IPPROTO_TCP, option, value)
 
 
 async def abandon(source: StreamingResponse | ForwardedResponse) -> None:

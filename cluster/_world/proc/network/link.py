@@ -7,7 +7,6 @@ import os
 import select
 import selectors
 import socket
-import struct
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -15,6 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cluster._world.proc.layout import CONTAINER_SOCKET, CONTROL_SOCKET
+from cluster._world.proc.platform.sockets import nonblocking_unix_socket, peer_pid
 from cluster._world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
 from cluster._world.proc.supervisor.os_process import is_stopped
 from cluster._world.proc.syscalls import set_timer, timerfd_create
@@ -92,7 +92,7 @@ class Link:
         end = time.monotonic() + TIMEOUT
         self.ask(message, answers.append)
         while not answers and (sock := self._sock) is not None and time.monotonic() < end:
-            if is_stopped(struct.unpack("3i", sock.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[0]):
+            if is_stopped(peer_pid(sock)):
                 return
             poll = select.poll()
             poll.register(sock, select.POLLIN)
@@ -104,7 +104,7 @@ class Link:
         self._connect()
 
     def _connect(self) -> bool:
-        sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+        sock = nonblocking_unix_socket()
         if sock.connect_ex(str(self._path)):
             sock.close()
             return False
@@ -121,7 +121,7 @@ class Link:
 
     def _have_started(self) -> None:
         """Asks the supervisor to start the data path. Proxies do that too, but a cluster may have none."""
-        with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as supervisor:
+        with suppress(OSError), nonblocking_unix_socket() as supervisor:
             supervisor.connect(str(self._path.with_name(CONTROL_SOCKET)))
             supervisor.send(encode_frame({"op": "daemon", "req": 1, **start_request(self._path)}))
 

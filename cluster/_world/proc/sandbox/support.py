@@ -10,6 +10,7 @@ from functools import cache
 from pathlib import Path
 
 from cluster._world.proc.network import seccomp
+from cluster._world.proc.platform import IS_LINUX, USE_LINUX
 from cluster._world.proc.trial import try_in_child
 
 APPARMOR = "kernel.apparmor_restrict_unprivileged_userns"
@@ -24,6 +25,8 @@ _SWITCHES = (
 @cache
 def unavailable() -> str:
     """Returns why there can be no containers here, or "" if there can."""
+    if not IS_LINUX:
+        return "this system is not Linux"
     if why := seccomp.unavailable():
         return f"system calls cannot be intercepted: {why}"
     if why := _in_child(_try):
@@ -33,6 +36,8 @@ def unavailable() -> str:
 
 def remedy() -> str:
     """Returns what would allow containers on a machine where they are unavailable."""
+    if not IS_LINUX:
+        return USE_LINUX
     for name, _, value in _forbidding():
         return f"`sudo sysctl {name}={value}` allows them"
     if os.path.exists("/.dockerenv") or os.path.exists("/run/.containerenv"):

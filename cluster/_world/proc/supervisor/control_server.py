@@ -36,16 +36,18 @@ import asyncio
 import itertools
 import os
 import socket
+import traceback
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import asdict
-from typing import Any
+from typing import Any, NoReturn
 
 from cluster._base.errors import UsageError
 from cluster._world.held_faults.owners import Client
 from cluster._world.held_faults.service import ABILITIES
 from cluster._world.message_filter import MessageFilter
 from cluster._world.power import PowerCut
+from cluster._world.proc.child import run_event_loop
 from cluster._world.proc.retention import Retention
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
 from cluster._world.proc.supervisor.held_faults import SupervisedFaults
@@ -351,3 +353,20 @@ async def serve(context: SupervisorContext, ready: Callable[[], None]) -> None:
     service.spawn(service.supervisor.starvation.run())
     await service.over.wait()
     server.close()
+
+
+def supervise(context: SupervisorContext, ready: int) -> NoReturn:
+    """Runs the supervisor's process, which outlives the fork server to clean up when their socket closes."""
+
+    def report_ready() -> None:
+        os.write(ready, b"up")
+        os.close(ready)
+
+    status = 1
+    try:
+        run_event_loop(serve(context, report_ready))
+        status = 0
+    except BaseException:
+        traceback.print_exc()
+    finally:
+        os._exit(status)

@@ -33,13 +33,16 @@ from cluster._world.power import PowerCut
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns import client as netns
 from cluster._world.proc.network.interceptor import Interceptor, Origin
+from cluster._world.proc.platform import IS_LINUX
 from cluster._world.proc.supervisor.containers import Containers, kill_group
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, error_body
 from cluster._world.proc.supervisor.log_timestamps import LogTimestamps
 from cluster._world.proc.supervisor.os_process import adopt_orphans, default_signals, descendants, die_with, redirect
+from cluster._world.proc.supervisor.spawn import start_host
 
 TEARDOWN = 5.0
 """Seconds to wait for processes to end after SIGKILL."""
+_MAXRSS_UNIT = 1024 if IS_LINUX else 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,8 +54,8 @@ class ForkServerContext:
     supervisor: int
     link: socket.socket
     """The fork server's end of the socketpair with the supervisor."""
-    child_main: Callable[[socket.socket, str], None]
-    """Body of a host process. Returning means exit status 0."""
+    child_main: Callable[[socket.socket, str], None] | None
+    """The body of a forked host, whose return means exit status 0. Without one, each host is a new Python."""
     tracks_volumes: bool = False
     netns_server: int = 0
     """The pid of the process that holds a private network, without which the cluster cannot go on."""
@@ -151,15 +154,16 @@ class ForkServer:
         fd = self._supervisor.fds.popleft()
         parent = os.getpid()
         try:
-            pid = os.fork()
-            if pid == 0:
-                self._become(message, fd, parent)
+            if self._context.child_main is None:
+                pid = start_host(message["name"], fd, message["log"])
+            elif (pid := os.fork()) == 0:
+                self._become(self._context.child_main, message, fd, parent)
         finally:
             os.close(fd)
         self._children.add(pid)
         return {"pid": pid}
 
-    def _become(self, message: Message, fd: int, parent: int) -> NoReturn:
+    def _become(self, main: Callable[[socket.socket, str], None], message: Message, fd: int, parent: int) -> NoReturn:
         """In the child. Never returns to the fork server's code."""
         status = 1
         try:
@@ -168,7 +172,7 @@ class ForkServer:
             default_signals()
             self._in_child()
             redirect(message["log"])
-            self._context.child_main(socket.socket(fileno=fd), message["name"])
+            main(socket.socket(fileno=fd), message["name"])
             status = 0
         except SystemExit as end:
             status = end.code if isinstance(end.code, int) else 1
@@ -196,7 +200,7 @@ class ForkServer:
             return False
         os.kill(message["pid"], message["signal"])
         if message.get("group"):
-            with suppress(ProcessLookupError):  # it has not called setsid yet
+            with suppress(ProcessLookupError, PermissionError):  # before its setsid, or on macOS after its end
                 os.killpg(message["pid"], message["signal"])
         return True
 
@@ -244,7 +248,7 @@ class ForkServer:
                 self._children.discard(pid)
                 cpu = usage.ru_utime + usage.ru_stime
                 event = {"event": "exited", "pid": pid, "code": code, "signal": number, "at": time.time()}
-                self._report({**event, "cpu": cpu, "maxrss": usage.ru_maxrss * 1024})
+                self._report({**event, "cpu": cpu, "maxrss": usage.ru_maxrss * _MAXRSS_UNIT})
             else:
                 self._containers.command_reaped(pid, 128 + number if number else code, self._children)
 

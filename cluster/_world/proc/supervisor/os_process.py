@@ -1,6 +1,7 @@
-"""Operating system calls for processes: ending with the parent, signals, output, and what /proc has about others.
+"""Operating system calls for processes: ending with the parent, signals, output, and the state of other processes.
 
-Made for Linux. Where there is no PDEATHSIG, a process ends when its control socket closes.
+Only Linux has PDEATHSIG. Elsewhere a process ends when its control socket closes. psutil is imported at its first use,
+which most commands never reach.
 """
 
 from __future__ import annotations
@@ -10,12 +11,20 @@ import os
 import resource
 import signal
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
+from cluster._world.proc.platform import IS_LINUX
+
+if TYPE_CHECKING:
+    import psutil
+
+T = TypeVar("T")
+_OPEN_MAX = 10_240
 _PR_SET_PDEATHSIG, _PR_SET_NAME, _PR_SET_CHILD_SUBREAPER = 1, 15, 36
-_libc = ctypes.CDLL(None, use_errno=True) if sys.platform == "linux" else None
+_libc = ctypes.CDLL(None, use_errno=True) if IS_LINUX else None
 
 
 def die_with(parent: int) -> None:
@@ -37,8 +46,9 @@ def set_process_name(name: str) -> None:
 def schedule_as_batch() -> None:
     """A message no longer lets this process interrupt its sender, so each works on more at a time. That saves CPU when
     all cores are busy, and adds milliseconds to each hop then: too much for the profile `fast`."""
-    with suppress(AttributeError, OSError):
-        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+    if sys.platform == "linux":
+        with suppress(OSError):
+            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
 def adopt_orphans() -> None:
@@ -77,16 +87,29 @@ def command_signals() -> None:
 
 
 def many_files() -> None:
-    """Allow as many open files as the system permits."""
+    """Allow as many open files as the system permits. A shell of macOS begins with 256."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = min(hard, 1 << 16) if hard != resource.RLIM_INFINITY else 1 << 16
-    if soft != resource.RLIM_INFINITY and soft < wanted:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+    # macOS calls the hard limit infinite, and yet its setrlimit(2) may refuse more than OPEN_MAX.
+    for most in (1 << 16, _OPEN_MAX):
+        wanted = most if hard == resource.RLIM_INFINITY else min(hard, most)
+        with suppress(ValueError, OSError):
+            if soft != resource.RLIM_INFINITY and soft < wanted:
+                resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+            return
+
+
+def _ask(pid: int, question: Callable[[psutil.Process], T], unknown: T) -> T:
+    import psutil
+
+    try:
+        return question(psutil.Process(pid)) if pid > 0 else unknown
+    except psutil.Error:
+        return unknown
 
 
 def is_stopped(pid: int) -> bool:
-    """Whether it is paused (SIGSTOP). False if it has ended, or without /proc."""
-    return _stat(pid)[:1] in ("T", "t")
+    """Whether it is paused (SIGSTOP). False if it has ended."""
+    return _ask(pid, lambda process: process.status() in ("stopped", "tracing-stop"), False)
 
 
 def is_alive(pid: int) -> bool:
@@ -97,36 +120,24 @@ def is_alive(pid: int) -> bool:
         return False
     except PermissionError:
         return True
-    return _stat(pid)[:1] not in ("Z", "X")
+    return _ask(pid, lambda process: process.status() not in ("zombie", "dead"), False)
 
 
 def parent_of(pid: int) -> int:
     """0 if unknown."""
-    fields = _stat(pid).split()
-    return int(fields[1]) if fields else 0
-
-
-def _stat(pid: int) -> str:
-    """/proc/PID/stat, from the state on."""
-    try:
-        text = Path(f"/proc/{pid}/stat").read_text()
-    except (FileNotFoundError, ProcessLookupError):
-        return ""
-    return text[text.rindex(")") + 2 :]
+    return _ask(pid, lambda process: process.ppid(), 0)
 
 
 def resident_bytes(pid: int) -> int:
     """Resident memory, shared pages included. 0 if unknown."""
-    try:
-        pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
-    except (FileNotFoundError, ProcessLookupError, IndexError):
-        return 0
-    return pages * resource.getpagesize()
+    return _ask(pid, lambda process: int(process.memory_info().rss), 0)
 
 
 def children(pid: int) -> list[int]:
-    """Direct children, zombies included. Empty without /proc."""
-    found: list[int] = []
+    """Direct children, zombies included."""
+    if not IS_LINUX:
+        return _ask(pid, lambda process: [child.pid for child in process.children()], [])
+    found: list[int] = []  # psutil would read every process of the computer, each time that a container ends
     with suppress(FileNotFoundError, ProcessLookupError):
         for thread in os.listdir(f"/proc/{pid}/task"):
             with suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/task/{thread}/children") as file:
@@ -135,6 +146,8 @@ def children(pid: int) -> list[int]:
 
 
 def descendants(pid: int) -> list[int]:
+    if not IS_LINUX:
+        return _ask(pid, lambda process: [child.pid for child in process.children(recursive=True)], [])
     found: list[int] = []
     level = [pid]
     while level:
@@ -151,7 +164,7 @@ class CoreTimes(NamedTuple):
 
 
 def core_times(pid: int) -> CoreTimes | None:
-    """Returns None if the process has ended, or if the kernel was built without these statistics."""
+    """Returns None if the process has ended, or if the kernel keeps no such statistics, as that of macOS."""
     try:
         with open(f"/proc/{pid}/schedstat", "rb", buffering=0) as statistics:
             ran, waited, _ = statistics.read(99).split()

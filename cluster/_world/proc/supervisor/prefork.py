@@ -20,6 +20,16 @@ import cluster
 from cluster._base import compiled
 from cluster._base.framing import FrameBuffer, encode_frame
 
+PYTHON = (sys.executable, "-P", f"-Xutf8={sys.flags.utf8_mode}")
+"""Begins the command line of a cluster's process. With -P, a folder `cluster` in the working directory is not ours."""
+
+
+def environment(cores: str) -> dict[str, str]:
+    """Returns the variables of a cluster's first process."""
+    root = str(Path(cluster.__file__).absolute().parents[1])
+    path = os.pathsep.join(p for p in (root, os.environ.get("PYTHONPATH", "")) if p)
+    return {**os.environ, **({compiled.VARIABLE: cores} if cores else compiled.environment()), "PYTHONPATH": path}
+
 
 class PreforkProcess:
     """`preload`: "module:NAME" of a list of modules to import at once. `cores`: the value of CAPSTAN_CORES, if not the
@@ -27,16 +37,10 @@ class PreforkProcess:
 
     def __init__(self, preload: str = "", cores: str = "", flags: tuple[str, ...] = ()) -> None:
         self._socket, child_end = socket.socketpair()
-        root = str(Path(cluster.__file__).absolute().parents[1])
-        path = os.pathsep.join(p for p in (root, os.environ.get("PYTHONPATH", "")) if p)
-        chosen = {compiled.VARIABLE: cores} if cores else compiled.environment()
         with child_end:
             self.process = subprocess.Popen(
-                # -P: not a folder `cluster` in the working directory.
                 [
-                    sys.executable,
-                    "-P",
-                    f"-Xutf8={sys.flags.utf8_mode}",
+                    *PYTHON,
                     "-m",
                     "cluster._world.proc",
                     str(child_end.fileno()),
@@ -47,7 +51,7 @@ class PreforkProcess:
                 stdout=subprocess.DEVNULL,
                 start_new_session=True,
                 pass_fds=(child_end.fileno(),),
-                env={**os.environ, **chosen, "PYTHONPATH": path},
+                env=environment(cores),
             )
 
     def configure(self, directory: Path, config: Mapping[str, Any], fds: tuple[int, int, int]) -> None:

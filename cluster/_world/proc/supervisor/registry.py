@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 import re
 import socket
-import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any
 
 from cluster._base.addresses import machine_ip, pack_of
@@ -17,12 +17,10 @@ from cluster._base.name_ranges import listed
 from cluster._world.proc.boots import BootCounter
 from cluster._world.proc.journal import MAX_BYTES
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform.endpoints import bus_ports, local_ip
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol
 from cluster._world.proc.supervisor.os_process import children
 from cluster._world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyFolder
-
-FIRST_PORT = 7001
-"""The first port of hosts without a configured one, on each machine's own address."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +32,7 @@ class ProcConfig:
     machines: Mapping[str, str] = field(default_factory=dict)
     """machine -> IP address. Default: master-i 127.S.0.(1+i), worker-i 127.S.1.(1+i), others 127.S.15.n."""
     ports: Mapping[str, int] = field(default_factory=dict)
-    """host -> TCP port of its bus socket. Default: the first that is free from 7001."""
+    """host -> TCP port of its bus socket. Default: the first of `bus_ports` that is free."""
     places: Mapping[str, str] = field(default_factory=dict)
     """host -> machine, for those in `ports`: lets `launch` check the ports before it starts anything."""
     subnet: int = 77
@@ -253,12 +251,17 @@ class Registry:
         if name in self._ports:
             return self._ports[name]
         taken = {r.port for r in self.records.values() if r.ip == ip} | set(self._ports.values())
-        port = FIRST_PORT
-        while port in taken or not is_free(ip, port):
-            port += 1
-            if port > 65535:
-                raise UsageError("no port is free", place=ip, status=1)
-        return port
+        ports = bus_ports(self._subnets.get(split(name)[0], self._config.subnet))
+        for port in chain(ports, (_any_port(ip) for _ in range(100))):
+            if port not in taken and is_free(ip, port):
+                return port
+        raise UsageError("no port is free", place=ip, status=1)
+
+
+def _any_port(ip: str) -> int:
+    with socket.socket() as sock:
+        sock.bind((ip, 0))
+        return int(sock.getsockname()[1])
 
 
 def _key_name(record: HostRecord) -> str:
@@ -283,9 +286,7 @@ def set_done(future: asyncio.Future[None] | None) -> None:
 
 def default_address(machine: str, subnet: int, n: int = 1) -> str:
     """That of master-i or worker-i; for any other machine the n-th of a range of its own."""
-    if sys.platform != "linux":  # others have only 127.0.0.1 without configuration: machines differ by their ports
-        return "127.0.0.1"
     try:
-        return machine_ip(subnet, machine)
+        return local_ip(machine_ip(subnet, machine))
     except UsageError:
-        return f"127.{subnet}.15.{n}"
+        return local_ip(f"127.{subnet}.15.{n}")

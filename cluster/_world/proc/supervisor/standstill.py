@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import struct
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._world.proc.platform.sockets import peer_pid
 from cluster._world.proc.supervisor.os_process import is_stopped, parent_of
 
 LOOK_EVERY = 0.1
@@ -20,9 +20,7 @@ class StandstillWatch:
     """For one request on a connection to the control socket."""
 
     def __init__(self, sock: socket.socket) -> None:
-        self._pid = self._looks = 0
-        if hasattr(socket, "SO_PEERCRED"):
-            self._pid = struct.unpack("3i", sock.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[0]
+        self._pid, self._looks = peer_pid(sock), 0
 
     def look(self) -> None:
         """Call it each LOOK_EVERY without an answer. UsageError if none will come."""

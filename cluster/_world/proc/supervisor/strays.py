@@ -13,6 +13,8 @@ from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._world.proc.platform import IS_LINUX
+from cluster._world.proc.process_table import with_variable
 from cluster._world.proc.supervisor.os_process import children, descendants
 
 MARK = "CAPSTAN_CONTAINER"
@@ -31,7 +33,11 @@ def end_strays_of_container(folder: str, others: Collection[int]) -> None:
 
 def end_strays_of_cluster(folder: Path) -> None:
     """For a cluster whose fork server has ended."""
-    _end(_own_processes, f"{folder}/")
+    if IS_LINUX:
+        return _end(_own_processes, f"{folder}/")
+    for pid in set(with_variable(MARK, f"{folder}/")) - {os.getpid()}:
+        with suppress(OSError):
+            os.kill(pid, signal.SIGKILL)
 
 
 def _own_processes() -> list[int]:
@@ -59,7 +65,8 @@ def _end(candidates: Callable[[], Iterable[int]], beginning: str) -> None:
 
 
 def _environment(pid: int) -> bytes:
-    """Returns the variables of a process. One that is in the middle of an exec shows none, so this waits for it."""
+    """Returns the variables of a process. One that is in the middle of an exec shows none, so this waits for it,
+    which psutil could not."""
     for _ in range(_EXEC_PATIENCE):
         if found := Path(f"/proc/{pid}/environ").read_bytes():
             return found

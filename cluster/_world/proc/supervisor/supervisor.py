@@ -9,7 +9,6 @@ import asyncio
 import os
 import signal
 import socket
-import sys
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -20,6 +19,7 @@ from cluster._world.host import VOLATILE
 from cluster._world.proc import text_log
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform.sockets import socket_pair
 from cluster._world.proc.reason_files import ReasonFile, note_fault
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.retention import Retention, clear_old
@@ -138,7 +138,7 @@ class Supervisor:
         # Before anything is awaited: then the settings of hosts that start together have the addresses of all of them.
         directive = {"op": "peers", "set": self._entry(record), "gone": [], "booting": record.name}
         version = self.broadcaster.send_nowait(directive)
-        own_end, child_end = socket.socketpair()
+        own_end, child_end = socket_pair()
         protocol = FrameProtocol(lambda m: self.on_message(channel, m), lambda: channel.release())
         channel = ProcessChannel(record, protocol)
         try:
@@ -264,7 +264,7 @@ class Supervisor:
             return
         await self._signal(record, signal.SIGSTOP)
         for _ in range(200):  # after the signal its threads stop one by one
-            if record.pack or all(map(is_stopped, record.pids())) or not record.lives or sys.platform != "linux":
+            if record.pack or all(map(is_stopped, record.pids())) or not record.lives:
                 break
             await asyncio.sleep(0.0005)
         if record.lives:

@@ -12,6 +12,7 @@ from functools import lru_cache
 
 from cluster._base.framing import encode_frame
 from cluster._world.message_filter import MessageFilter
+from cluster._world.proc.platform.sockets import nonblocking_unix_socket
 
 MAX_BACKLOG = 4 << 20
 """A process keeps this many bytes for a reader that lags."""
@@ -39,9 +40,9 @@ class Tap:
             return  # it was closed meanwhile
         try:
             if self._socket is None:
-                self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+                self._socket = nonblocking_unix_socket()
                 self._socket.connect(self._path)
-            del self._backlog[: self._socket.send(self._backlog, socket.MSG_NOSIGNAL)]
+            del self._backlog[: self._socket.send(self._backlog)]
         except BlockingIOError:
             pass
         except OSError:  # the reader has ended, and the supervisor is about to say so

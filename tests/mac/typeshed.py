@@ -1,0 +1,49 @@
+"""Reads in typeshed, which mypy ships, the names of the standard library that Linux has and macOS lacks."""
+
+import ast
+import sys
+from collections.abc import Iterator
+from importlib.util import find_spec
+from pathlib import Path
+from types import SimpleNamespace
+
+MODULES = "errno fcntl mmap os resource select selectors signal socket termios time".split()
+PRIVATE = {"os": "posix", "socket": "_socket"}
+"""The stubs of these modules are spread over two files."""
+VERSIONS = [(3, minor) for minor in range(11, 15)]
+
+
+def _names(body: list[ast.stmt], system: SimpleNamespace) -> Iterator[str]:
+    for node in body:
+        match node:
+            case ast.If():
+                holds = eval(compile(ast.Expression(node.test), "stub", "eval"), {"sys": system})
+                yield from _names(node.body if holds else node.orelse, system)
+            case ast.FunctionDef(name=name) | ast.ClassDef(name=name) | ast.AnnAssign(target=ast.Name(id=name)):
+                yield name
+            case ast.Assign(targets=[ast.Name(id=name)]):
+                yield name
+            case ast.ImportFrom(names=aliases):
+                yield from (alias.name for alias in aliases if alias.asname == alias.name)
+
+
+def lacking(module: str) -> list[str]:
+    """Returns the names that macOS lacks with at least one of the supported Pythons."""
+    stubs, body = Path(find_spec("mypy").origin).parent / "typeshed" / "stdlib", []
+    for name in filter(None, (module, PRIVATE.get(module))):
+        path = stubs / name / "__init__.pyi" if (stubs / name).is_dir() else stubs / f"{name}.pyi"
+        body += ast.parse(path.read_text()).body
+    found = set()
+    for version in VERSIONS:
+        linux, mac = (set(_names(body, SimpleNamespace(platform=p, version_info=version))) for p in ("linux", "darwin"))
+        found |= linux - mac
+    return sorted(name for name in found if not name.startswith("_"))
+
+
+def table() -> str:
+    """Returns the text of site/lacking.txt, which spares each imitating process this work and the need for mypy."""
+    return "".join(f"{module} {' '.join(lacking(module))}\n" for module in MODULES)
+
+
+if __name__ == "__main__":
+    sys.stdout.write(table())
