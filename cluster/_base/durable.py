@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -13,10 +14,27 @@ _never_remade: set[Path] = set()
 """The folder that this process lives in and those above it, both as they are named and with links resolved."""
 
 
+def sync_file(fd: int) -> None:
+    """Returns when the file would survive a loss of power.
+
+    By Apple's fsync(2), the drive may still hold the data in its cache and reorder it, unless F_FULLFSYNC is used."""
+    if sys.platform == "darwin":
+        import fcntl
+
+        try:
+            fcntl.fcntl(fd, fcntl.F_FULLFSYNC)
+            return
+        except OSError as error:
+            # Some file systems lack it. Any other failure counts, since a second sync would report success.
+            if error.errno not in (errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL):
+                raise
+    os.fsync(fd)
+
+
 def sync_folder(folder: Path) -> None:
     fd = os.open(folder, os.O_RDONLY | os.O_CLOEXEC)
     try:
-        os.fsync(fd)
+        sync_file(fd)
     finally:
         os.close(fd)
 
@@ -67,7 +85,7 @@ def replacing(path: Path, mode: int = 0o666, *, sync: bool = True) -> Iterator[I
             yield file
             if sync:
                 file.flush()
-                os.fsync(file.fileno())
+                sync_file(file.fileno())
         aside.replace(path)
     except OSError as error:
         raise OSError(error.errno, error.strerror, str(path)) from None

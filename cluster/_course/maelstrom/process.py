@@ -95,19 +95,13 @@ class NodeProcess:
             raise OvertimeError
         self._inspect_files()
         if ending:
-            kind = KilledNodeError if outside_signal(self._exit_status()) else NodeError
+            kind = KilledNodeError if outside_signal(self.group.exit_status() or 0) else NodeError
             raise kind(self.name, f"{ending}; a node runs until its stdin ends")
         pids = self.group.pids()
         if len(pids) > MAX_PROCESSES:
             raise NodeError(self.name, f"has started more than {MAX_PROCESSES} processes")
         if sum(map(resident_bytes, pids)) > MAX_MEMORY:
             raise NodeError(self.name, f"uses more than {MAX_MEMORY >> 20} MB of memory")
-
-    def _exit_status(self) -> int:
-        """Returns the status of the ended process as `subprocess` has it, and leaves it to its group to reap it."""
-        found = os.waitid(os.P_PID, self.group.leader.pid, os.WEXITED | os.WNOWAIT)
-        assert found is not None
-        return found.si_status if found.si_code == os.CLD_EXITED else -found.si_status
 
     def _inspect_files(self) -> None:
         with suppress(OSError):  # it may remove files meanwhile

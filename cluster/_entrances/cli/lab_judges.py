@@ -22,6 +22,7 @@ from cluster._course.labs.process.parallel import become_worker, usable_cores
 from cluster._course.labs.submission import Submission, grade_submission
 from cluster._course.maelstrom.challenges import Challenge
 from cluster._course.maelstrom.grading import grade_challenge, lab_of
+from cluster._world.proc.platform import can_fork_safely
 from cluster._world.proc.supervisor.os_process import die_with
 
 
@@ -37,7 +38,7 @@ def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int 
     if jobs <= 1:
         yield lambda _, submission, student: work_for(submission, student)
         return
-    context = multiprocessing.get_context("fork")
+    context = multiprocessing.get_context("fork" if can_fork_safely() else "spawn")
     places = context.SimpleQueue()
     for number in range(jobs):
         places.put(number)

@@ -30,7 +30,6 @@ from cluster._experiments.campaign.pool import PATIENCE, Event, LostTask
 from cluster._experiments.campaign.result import result_from_data
 from cluster._experiments.campaign.worker_process import describe_end, start_module
 
-CAN_FORK = hasattr(os, "fork")
 _ANSWER_WITHIN = 30.0
 """Seconds for a process at a checkpoint, which answers at once unless it was stopped."""
 _Path = tuple[str, ...]

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.config import UPSTREAM, ClusterSpec
-from cluster._base.durable import sync_folder
+from cluster._base.durable import sync_file, sync_folder
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.printable import printable
 from cluster._experiments.checkers.numbers import counted
@@ -220,7 +220,7 @@ class AtomicFile:
     def sync(self) -> None:
         try:
             self._target.flush()
-            os.fsync(self._target.fileno())
+            sync_file(self._target.fileno())
             self._target.close()
         except OSError as error:
             raise self._error(error) from None

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.state_search import find_images
-from cluster._experiments.campaign.fork_pool import CAN_FORK, ForkPool
+from cluster._experiments.campaign.fork_pool import ForkPool
 from cluster._experiments.campaign.job import Job
 from cluster._experiments.campaign.pool import WorkerPool
 from cluster._experiments.campaign.result import Result
@@ -26,6 +26,7 @@ from cluster._survive.trials.cache import Cache
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.observation import Observation
 from cluster._survive.trials.scenarios import Trial
+from cluster._world.proc.platform import can_fork_safely
 
 _REAL_PATIENCE = 3600.0
 """Seconds after which a trial on real containers counts as hanging. One waits for at most 15 minutes at a time."""
@@ -123,7 +124,7 @@ class PoolExecutor:
         cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
         # A simulated run uses one core. A cluster of processes mostly waits, but its requests fail if it is starved.
         most = means.jobs or min(_MOST_AT_ONCE, cores + cores // 2 if means.is_real else cores)
-        if CAN_FORK and not means.is_real:
+        if can_fork_safely() and not means.is_real:
             forks = self._stack.enter_context(closing(ForkPool(_BRANCH, means.jobs or min(cores, _MOST_FORKS))))
             return Player(forks, self._cache, lambda: sys.maxsize)  # it chooses among all trials those that can begin
         pool = WorkerPool(_REAL, most, _REAL_PATIENCE) if means.is_real else WorkerPool(Job(_REPLAY), most)

@@ -6,12 +6,13 @@ import os
 import resource
 import signal
 import subprocess
+import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._world.proc.supervisor.os_process import descendants, die_with
+from cluster._world.proc.supervisor.os_process import descendants, die_with, is_alive
 from cluster._world.proc.supervisor.strays import MARK, end_strays_of_cluster
 
 MAX_FILE_BYTES = 256 << 20
@@ -24,7 +25,7 @@ class ProcessGroup:
     def __init__(
         self, argv: Sequence[str], log: Path, env: Mapping[str, str], *, cwd: Path | None = None, pipes: bool = False
     ) -> None:
-        self._mark = log.absolute()
+        self._mark, self._is_killed = log.absolute(), False
         parent, limit = os.getpid(), MAX_FILE_BYTES
 
         def prepare() -> None:
@@ -53,21 +54,33 @@ class ProcessGroup:
     def pids(self) -> list[int]:
         return [self.leader.pid, *descendants(self.leader.pid)]
 
+    def exit_status(self) -> int | None:
+        """Returns its status as `subprocess` has it, or None while it runs."""
+        if sys.platform == "linux" and self.leader.returncode is None:
+            # It is not reaped, so that its number stays its own until `kill`.
+            found = os.waitid(os.P_PID, self.leader.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+            return found and (found.si_status if found.si_code == os.CLD_EXITED else -found.si_status)
+        if self.leader.returncode is None and not is_alive(self.leader.pid):
+            # macOS has waitid only from Python 3.13 on. So the group ends now, while the zombie holds its number.
+            self.signal(signal.SIGKILL)
+            self.leader.wait()
+        return self.leader.returncode
+
     def ending(self) -> str:
-        """How it has ended; "" while it runs. It is not reaped, so that its number stays its own until `kill`."""
-        found = os.waitid(os.P_PID, self.leader.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-        if found is None:
+        """How it has ended; "" while it runs."""
+        status = self.exit_status()
+        if status is None:
             return ""
-        if found.si_code == os.CLD_EXITED:
-            return f"ended with status {found.si_status}"
-        return f"was ended by a signal ({signal.strsignal(found.si_status)})"
+        return f"ended with status {status}" if status >= 0 else f"was ended by a signal ({signal.strsignal(-status)})"
 
     def signal(self, number: int) -> None:
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(self.leader.pid, number)
+        if self.leader.returncode is None:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self.leader.pid, number)
 
     def kill(self) -> None:
-        if self.leader.returncode is None:
+        if not self._is_killed:
+            self._is_killed = True
             with self.leader:  # closes the pipes, and waits
                 self.signal(signal.SIGKILL)
                 end_strays_of_cluster(self._mark)

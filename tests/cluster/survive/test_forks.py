@@ -34,7 +34,7 @@ def test_every_observation_equals_that_of_a_run_by_itself(tmp_path, monkeypatch,
             yield trial, seen
 
     monkeypatch.setattr(pool_executor.PoolExecutor, "perform", recording)
-    monkeypatch.setattr(pool_executor, "CAN_FORK", can_fork)
+    monkeypatch.setattr(pool_executor, "can_fork_safely", lambda: can_fork)
     folder = capstan.survive(tmp_path / "app.yaml", world="sim", faults=faults, directory=tmp_path, jobs=2).folder
     trials = [trial for trial, _ in made]
     assert not any(seen.problem for _, seen in made)

@@ -22,6 +22,7 @@ from cluster._course.labs.process.guards import GRACE_SECONDS
 from cluster._course.labs.process.modules import PREFIX
 from cluster._course.labs.process.signals import KilledError, outside_signal
 from cluster._course.labs.process.values import decode, encode
+from cluster._world.proc.supervisor.os_process import state_of
 
 SILENT_SECONDS = 50.0
 """The one limit in wall time, for a process that neither computes nor answers."""
@@ -165,14 +166,11 @@ class SolutionProcess:
     def _judge_silence(self) -> None:
         """Ends a silent process and raises the reason, unless it waits for a CPU or a disk."""
         assert self._process is not None
-        try:
-            state = Path(f"/proc/{self._process.pid}/stat").read_bytes().rpartition(b") ")[2][:1]
-        except OSError:
-            state = b""
-        if state == b"T":
+        state = state_of(self._process.pid)
+        if state == "stopped":
             self.close()
             raise KilledError(signal.SIGSTOP)
-        if state not in (b"R", b"D"):
+        if state not in ("running", "disk-sleep"):
             raise self._ended(f"no answer in {SILENT_SECONDS:g} s: a solution never waits")
 
     def _cause_of_end(self) -> SolutionError | KilledError:

@@ -19,6 +19,7 @@ from types import FrameType
 from typing import Generic, TypeVar
 
 from cluster._course.labs.simulation import Solution
+from cluster._world.proc.platform import can_fork_safely
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -48,7 +49,7 @@ def in_order(solution: Solution, work: Callable[[Solution, T], R], items: Sequen
     """Yields `work(solution, item)` for each item. Closing the generator ends the workers."""
     jobs = min(solution.jobs, len(items), len(items) * solution.lab.effort // EFFORT_OF_A_WORKER)
     done = 0
-    if jobs > 1:
+    if jobs > 1 and can_fork_safely():
         with closing(_Workers(solution, work, items)) as workers, suppress(EOFError, OSError):
             workers.start(jobs)
             while done < len(items):

@@ -19,6 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from random import Random
 
+from cluster._base.durable import sync_file
 from cluster._base.state_folder import make_subfolder
 from cluster._world.disk_faults import NO_DISK_FAULT, DiskFaultEffect, DiskFaultInjector
 from cluster._world.host import VOLATILE
@@ -39,7 +40,7 @@ SPILL = 1 << 20
 STEP = 1 << 20
 """Zeros per write and sync while reserving, so that syncs of the log come in between."""
 
-_fdatasync: Callable[[int], None] = getattr(os, "fdatasync", os.fsync)
+_fdatasync: Callable[[int], None] = getattr(os, "fdatasync", sync_file)
 
 
 class Latency:
@@ -247,7 +248,7 @@ class ProcDisk:
                 out.flush()
                 effect.check()
                 if lasting:
-                    os.fsync(out.fileno())
+                    sync_file(out.fileno())
             os.rename(aside, path)
             if lasting:
                 self._folder.sync(path.parent)
@@ -268,7 +269,7 @@ class ProcDisk:
         def work() -> None:
             pwrite(file.fd, write.offset, write.data)
             os.ftruncate(file.fd, size)
-            os.fsync(file.fd)
+            sync_file(file.fd)
 
         await self._do_exclusively(file, work)
         file.end, file.reserved, file.dirty = size, False, False

@@ -107,9 +107,14 @@ def _ask(pid: int, question: Callable[[psutil.Process], T], unknown: T) -> T:
         return unknown
 
 
+def state_of(pid: int) -> str:
+    """Returns psutil's word for its state, such as "running", or "" if there is no such process."""
+    return _ask(pid, lambda process: str(process.status()), "")
+
+
 def is_stopped(pid: int) -> bool:
     """Whether it is paused (SIGSTOP). False if it has ended."""
-    return _ask(pid, lambda process: process.status() in ("stopped", "tracing-stop"), False)
+    return state_of(pid) in ("stopped", "tracing-stop")
 
 
 def is_alive(pid: int) -> bool:
@@ -120,7 +125,7 @@ def is_alive(pid: int) -> bool:
         return False
     except PermissionError:
         return True
-    return _ask(pid, lambda process: process.status() not in ("zombie", "dead"), False)
+    return state_of(pid) not in ("", "zombie", "dead")
 
 
 def parent_of(pid: int) -> int:
