@@ -31,6 +31,7 @@ _OLDEST_PYTHON = (3, 11)
 
 def main() -> None:
     """Runs one of the commands in cluster/_entrances/cli. The installed program `capstan` begins here."""
+    _exit_on_windows()
     _find_source()
     from cluster._entrances.cli.startup import process
 
@@ -41,6 +42,7 @@ def main() -> None:
 
 def _run_as_script() -> None:
     """Runs a command with a Python that has the libraries. In a new clone, it first installs them into `.venv`."""
+    _exit_on_windows()
     _leave_old_python(sys.argv[0])
     _find_source()
     from cluster._entrances.cli.startup import interpreter, process
@@ -52,6 +54,14 @@ def _run_as_script() -> None:
             process.run_command(sys.argv[1:], raises_import_errors=True)
         interpreter.ensure_libraries(_VENV)
     main()
+
+
+def _exit_on_windows() -> None:
+    if sys.platform == "win32":
+        from runpy import run_path  # a Python that is too old cannot import the package, and a newer one is no help
+
+        print("error:", run_path(os.path.join(_ROOT, "cluster", "_base", "windows.py"))["REFUSAL"], file=sys.stderr)
+        sys.exit(2)
 
 
 def _leave_old_python(*program: str) -> None:

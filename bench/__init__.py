@@ -3,6 +3,8 @@
 A bench module has `async def run(options: Options) -> list[Row]` or a plain `def`. Timings never decide a test.
 """
 
+from cluster._base import windows
 from cluster._legacy.finder import install
 
+windows.refuse()
 install(__name__)

@@ -7,6 +7,7 @@ until a test asks for a fixture: the project may have modules of these names.
 from __future__ import annotations
 
 import shlex
+import sys
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
@@ -22,10 +23,22 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("capstan_up", "options of `capstan up` for the fixture capstan_cluster")
 
 
+def pytest_exception_interact(call: pytest.CallInfo[object], report: pytest.CollectReport | pytest.TestReport) -> None:
+    """Reports a test or a module that imports Capstan on Windows with the refusal alone, and without a traceback."""
+    if sys.platform == "win32" and call.excinfo and (windows := sys.modules.get("cluster._base.windows")):
+        errors = (call.excinfo.value, call.excinfo.value.__cause__)  # the collection of a module wraps the error
+        if any(isinstance(error, ImportError) and str(error) == windows.REFUSAL for error in errors):
+            report.longrepr = windows.REFUSAL
+
+
 @pytest.fixture(scope="session")
 def capstan_session(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """The cluster of all tests, for fixtures that prepare it: what is there at `keep()` outlasts resets."""
     check_names()
+    if sys.platform == "win32":
+        from cluster._base.windows import REFUSAL
+
+        pytest.fail(REFUSAL, pytrace=False)
     from cluster.testing.cluster import Cluster
 
     with Cluster(tmp_path_factory.mktemp("capstan"), shlex.split(pytestconfig.getini("capstan_up"))) as cluster:

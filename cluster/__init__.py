@@ -21,7 +21,7 @@ docs/contributing/architecture.md shows how a request and a fault pass through t
 says which part may import which.
 """
 
-from cluster._base import compiled
+from cluster._base import compiled, windows
 from cluster._base.compiled import dataclass_methods, source_finder
 from cluster._legacy.finder import install
 
@@ -29,3 +29,4 @@ source_finder.install()
 install(__name__)
 dataclass_methods.defer()
 compiled.select(compiled.PLAIN)
+windows.refuse_submodules()

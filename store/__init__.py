@@ -27,6 +27,8 @@ the entry, and a restart loads the newest snapshot and the log after it.
 Keys and values are bytes; nothing here knows Kubernetes.
 """
 
+from cluster._base import windows
 from cluster._legacy.finder import install
 
+windows.refuse()
 install(__name__)

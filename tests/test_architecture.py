@@ -173,6 +173,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.spreadsheet": (),
     "cluster._base.program": (),
     "cluster._base.framing": (),
+    "cluster._base.windows": (),
     "cluster._base.addresses": ("cluster._base.errors",),
     "cluster._base.address_plan": ("cluster._base.addresses", "cluster._base.errors"),
     "cluster._base.documents": ("cluster._base.errors",),
@@ -445,6 +446,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.testing": ("cluster._library", "cluster._entrances.python", "cluster._entrances.testing", *LIBRARY),
     "cluster.testing.plugin": ("capstan._pytest_plugin",),
     "capstan": (
+        "cluster._base.windows",
         "cluster._library",
         "cluster._entrances.python",
         "cluster._own_hosts",
@@ -808,7 +810,7 @@ def is_allowed(name, allowed):
 def layer_faults(module):
     rule = max((p for p in MAY_IMPORT if within(module.name, (p,))), key=len, default="")
     if module.name in ("cluster", "store", "nodes"):
-        rule, allowed = module.name, ("cluster._legacy.finder", "cluster._base.compiled")
+        rule, allowed = module.name, ("cluster._legacy.finder", "cluster._base.compiled", "cluster._base.windows")
     elif module.name in WINGS and module.name not in MAY_IMPORT:
         rule, allowed = module.name, ()
     elif rule:

@@ -16,5 +16,6 @@ durable, trees                  write files, and sync whole trees, so that they 
 framing, spool                  records with checksums; sequences too long for memory
 state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
 state_search                    finds a cluster and its images from a subfolder
+windows                         refuses native Windows at every import of the product
 compiled                        builds and finds the compiled cores
 """

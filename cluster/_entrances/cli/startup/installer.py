@@ -89,8 +89,6 @@ class Environment:
             raise _cannot_write(self.folder, error.errno or errno.EIO) from None
 
     def _check_preconditions(self) -> None:
-        if os.name == "nt":
-            raise InstallError("Capstan does not run on Windows itself; clone it in WSL2")
         if not os.access(ROOT, os.W_OK):
             raise _cannot_write(ROOT, errno.EACCES)
         if os.path.lexists(self.folder) and not self.folder.is_dir():
