@@ -20,7 +20,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._containers.images.stack import OPAQUE, Stack, children
+from cluster._containers.images.stack import Stack, children, make_opaque
 from cluster._containers.images.streams import CHUNK, BadImage, Digesting, contents, tar_entries, too_large
 from cluster._world.proc.remove_tree import remove_tree
 
@@ -206,7 +206,7 @@ class LayerWriter:
 
     def _make_opaque(self, place: str) -> None:
         try:
-            os.setxattr(place, OPAQUE, b"y", follow_symlinks=False)
+            make_opaque(place)
         except OSError as error:
             if error.errno != errno.ENOTSUP:
                 raise

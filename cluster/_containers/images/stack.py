@@ -9,7 +9,9 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import sys
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -32,10 +34,17 @@ def is_whiteout(status: os.stat_result) -> bool:
 
 
 def is_opaque(folder: str) -> bool:
-    try:
-        return os.getxattr(folder, OPAQUE, follow_symlinks=False) == b"y"
-    except OSError:
-        return False
+    if sys.platform == "linux":
+        with suppress(OSError):
+            return os.getxattr(folder, OPAQUE, follow_symlinks=False) == b"y"
+    return False
+
+
+def make_opaque(folder: str) -> None:
+    """Lets a folder hide those of the lower layers. Raises OSError, with ENOTSUP where that cannot be noted."""
+    if sys.platform != "linux":
+        raise OSError(errno.ENOTSUP, os.strerror(errno.ENOTSUP), folder)
+    os.setxattr(folder, OPAQUE, b"y", follow_symlinks=False)
 
 
 def child(folders: Sequence[str], name: str) -> Entry | None:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster._base.trees import walk
-from cluster._containers.images.stack import OPAQUE, is_opaque
+from cluster._containers.images.stack import is_opaque, make_opaque
 from cluster._containers.images.streams import CHUNK
 
 BATCH_BYTES = 4 * CHUNK
@@ -78,7 +78,7 @@ class TreeWriter:
                 os.mkdir(place, 0o700)
                 self._folders[piece.path] = piece
                 if piece.is_opaque:
-                    os.setxattr(place, OPAQUE, b"y")
+                    make_opaque(place)
             elif stat.S_ISLNK(piece.mode):
                 os.symlink(piece.link, place)
                 os.utime(place, ns=(piece.mtime_ns, piece.mtime_ns), follow_symlinks=False)

@@ -22,6 +22,7 @@ from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry, StoredImage
 from cluster._entrances.cli import output as out
 from cluster._library.notices import notice
+from cluster._world.proc.platform import require_linux
 
 
 def local_registry() -> Registry:
@@ -83,6 +84,7 @@ def ls_command(output: str) -> None:
 @click.option("-t", "--tag", "tags", multiple=True, help="NAME or NAME:TAG, instead of the name in the archive.")
 def _load_command(file: str, tags: tuple[str, ...]) -> None:
     """Load what `docker save`, podman or skopeo has written, or an OCI layout. `-` reads standard input."""
+    require_linux("real images")
     if file == "-" and (sys.stdin is None or sys.stdin.isatty()):
         state = "closed" if sys.stdin is None else "a terminal"
         raise UsageError(f"standard input is {state}", place="-", remedy="pipe `docker save IMAGE` into it")
@@ -96,6 +98,7 @@ def _load_command(file: str, tags: tuple[str, ...]) -> None:
 @click.option("--plain-http", is_flag=True, help="Allow a registry without TLS that is not on this machine.")
 def _pull_command(image: str, plain_http: bool) -> None:
     """Download an image from its registry, with the login that `docker login` has stored."""
+    require_linux("real images")
     registry, reference = _registry_to_change(), Reference.parse(image)
     shown: dict[str, int] = {}
 

@@ -22,6 +22,7 @@ from cluster._world.proc.netns.guest import start_on_node
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.network.intercepted import start_intercepted
 from cluster._world.proc.network.interceptor import Interceptor, Origin
+from cluster._world.proc.platform import require_linux
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, call_blocking
 from cluster._world.proc.supervisor.os_process import adopt_orphans, descendants, is_stopped
 from cluster._world.proc.syscalls import pidfd_open
@@ -46,6 +47,7 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
 
     KUBECONFIG is the cluster's, and the exit status the command's. In a federation MACHINE may be a member's, such as
     east.worker-0; then KUBECONFIG and kube-dns are that member's."""
+    require_linux("commands on a machine of the cluster", "run it in your own shell, where no fault reaches it")
     spec, layout = load_spec(folder(cluster)), Layout.of(folder(cluster))
     viewer, hub = layout.member or HUB, layout.world
     given, machine = machine, in_world(viewer, machine)

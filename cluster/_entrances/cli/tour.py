@@ -29,7 +29,6 @@ from cluster._entrances.cli.tour_parts.stages import fetch
 from cluster._entrances.cli.tour_parts.steps import LABELS, take_steps
 from cluster._entrances.cli.tour_parts.watcher import Listener, ObjectWatcher
 from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.topology import Placement
 from cluster._library.connection.running_cluster import opened
 from cluster._library.connection.session import STATE, suggest
 from cluster._library.lifecycle import boot
@@ -49,7 +48,7 @@ NAME = "tour"
 @click.option(
     "--world",
     type=click.Choice(["sim", "proc"]),
-    help="Take the tour in the simulator or on real processes.  [default: proc on Linux, else sim]",
+    help="Take the tour in the simulator or on real processes.  [default: proc]",
 )
 @click.option("--keep", is_flag=True, help="Leave the cluster `tour` up at the end, to look around.")
 @click.option(
@@ -116,15 +115,15 @@ def _errors_as_failures(tour: TourReport) -> Iterator[None]:
 
 async def _on_processes(tour: TourReport, where: Path, keep: bool, store: str) -> None:
     plan = boot.plan(where, {"engine": store})
-    placed: list[Placement] = []
+    endpoints: list[tuple[str, int]] = []
     try:
         with _errors_as_failures(tour):
-            placed = await stages.start_processes(tour, plan, where)
+            endpoints = await stages.start_processes(tour, plan, where)
             async with opened(NAME) as running:
                 await take_steps(tour, stages.process_stage(running))
     finally:
         if not keep:
-            await stages.stop_processes(tour, plan.spec, where, placed)
+            await stages.stop_processes(tour, where, endpoints)
             if not tour.failed:
                 _remove(where)
 

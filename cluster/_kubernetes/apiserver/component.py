@@ -56,6 +56,7 @@ from cluster._world.decisions.failed_requests import FailedRequests
 from cluster._world.decisions.overload import QUOTA, STORE_FULL, STORE_HAS_ROOM
 from cluster._world.decisions.values import Decision, record
 from cluster._world.host import Host
+from cluster._world.proc.platform import IS_LINUX
 from cluster._world.rpc import Rpc
 from store.client.client import StoreClient
 from store.engines import engine
@@ -317,7 +318,9 @@ def _transport(host: Host, config: Config) -> Transport | None:
         return None
     from cluster._kubernetes.apiserver.outbound.transport import Transport  # needs sockets
 
-    socket, own_ip = config.private_network or (config.container_socket, config.https.address)
+    # Where all machines bind one address, only the advertised one tells which cluster this is.
+    address = config.https.address if IS_LINUX else config.advertise
+    socket, own_ip = config.private_network or (config.container_socket, address)
     return Transport(socket, own_ip, host.name, config.pki)
 
 

@@ -16,12 +16,13 @@ from cluster._containers.images.registry import REGISTRY, Registry
 from cluster._experiments.execution import helm
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario.images import named_images, required_images
-from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.model import COMMAND, Scenario
 from cluster._experiments.scenario.own_client import missing_extras
+from cluster._experiments.scenario.semantics import POD_ADDONS, possible_worlds, queries
 from cluster._kubernetes.topology import upstream_programs
 from cluster._library.connection.session import load_spec
 from cluster._library.experiments.pod_network_choice import require_private_network
-from cluster._world.proc.platform import require_linux
+from cluster._world.proc.platform import USE_LINUX, require_linux
 
 
 def with_own_images(scenario: Scenario) -> Scenario:
@@ -39,6 +40,9 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
     from cluster._world.proc.programs import check_programs  # a simulated run does without this import
 
     helm.refuse_impossible(scenario)
+    if _needs_real_pods(scenario):
+        remedy = "give --world sim" if "sim" in possible_worlds(scenario) else USE_LINUX
+        require_linux("the pods of this scenario run programs, which", remedy, place=scenario.place)
     if cluster is None:
         spec = cluster_spec(scenario, RunEnvironment("proc"))
         check_programs(upstream_programs(spec).values())
@@ -55,6 +59,13 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
     if needs:
         remedy = "\n    ".join(["run this first:", *commands])
         raise UsageError(f"this scenario needs {' and '.join(needs)}", place=scenario.place, remedy=remedy)
+
+
+def _needs_real_pods(scenario: Scenario) -> bool:
+    shape = scenario.shape
+    asked = (each.asks_service or each.client or each.type == COMMAND for each in scenario.workloads)
+    has_programs = scenario.real_images or shape.charts or any(name in POD_ADDONS for name in shape.addons)
+    return bool(any(asked) or has_programs or any(queries(scenario)))
 
 
 def _command_for(image: str, registry: Registry, folder: Path | None) -> str:
@@ -86,7 +97,6 @@ def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry
 def _check_runtime(scenario: Scenario, cluster: Path | None) -> None:
     from cluster._world.proc.sandbox import support
 
-    require_linux("the real images of this scenario", place=scenario.place)
     text = "this scenario needs real images, which do not run"
     if cluster is not None:
         if (runtime := load_spec(cluster).runtime) != "container":

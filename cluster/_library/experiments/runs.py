@@ -51,6 +51,7 @@ from cluster._library.experiments.results import Result
 from cluster._library.injection.fault_list import beside_hosts, label
 from cluster._library.notices import notice, warn_of_secrets
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform import IS_LINUX
 
 if TYPE_CHECKING:
     from cluster._world.proc.world import ProcWorld
@@ -327,7 +328,7 @@ def world_for(scenario: Scenario, wanted: str, option: str) -> str:
     asks = any(workload.asks_service for workload in scenario.workloads)
     if scenario.nemesis is not None and "sim" in worlds:
         return wanted or ("proc" if states_fault_model(scenario) else "sim")
-    return wanted or ("proc" if asks and "proc" in worlds else worlds[0])
+    return wanted or ("proc" if asks and IS_LINUX and "proc" in worlds else worlds[0])
 
 
 def world_for_seeds(scenario: Scenario, wanted: str) -> str:

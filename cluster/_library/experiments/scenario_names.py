@@ -35,7 +35,7 @@ def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) 
         has_programs = bool(shape.charts) or any(each.client or each.type == COMMAND for each in scenario.workloads)
         wanted = has_programs or _may_look_up_names(manifests, Registry(registry))
     workers = spec.workers + sum(each.member.workers for each in (shape.members or {}).values())
-    if spec.dns or not wanted or spec.pack or not workers:
+    if spec.dns or not wanted or spec.pack or not workers or environment.runtime == "simulated":
         return environment
     chosen = with_runtime({"runtime": environment.runtime, "workers": workers, "dns": True}, {"runtime"})
     spec = replace(spec, runtime=environment.runtime, dns=True, dns_upstream=chosen.get("dns_upstream", ""))

@@ -31,8 +31,9 @@ DAYS = 365
 
 
 def _addresses(spec: ClusterSpec, machine: str) -> tuple[str, ...]:
-    """Returns the address that a machine binds, and the one by which pods and the API know it if that is another."""
-    return tuple(dict.fromkeys((local_ip(machine_ip(spec.subnet, machine)), spec.addresses.machine_ip(machine))))
+    """Returns a machine's address in 127/8, from which `doctor` reads a lost subnet, and the others that it has."""
+    own = machine_ip(spec.subnet, machine)
+    return tuple(dict.fromkeys((own, spec.addresses.machine_ip(machine), local_ip(own))))
 
 
 def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:

@@ -17,6 +17,7 @@ from cluster._library.doctor.finding import Finding, some
 from cluster._library.notices import notice
 from cluster._world.proc.child import BEGUN, LISTENING, RECOVERED
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform import IS_LINUX
 
 START_LIMIT = 60.0
 """Seconds after which a command stops waiting for a process that has neither started nor ended."""
@@ -39,6 +40,8 @@ async def check_before_start(where: Path, spec: ClusterSpec) -> None:
     report(folder.check_writable(layout))
     layout.check_version()
     report([*machine.check_ports(spec), *machine.check_limits(spec), *keys.check_keys(where, spec)])
+    if not IS_LINUX and spec.workers:
+        notice("pods are simulated here and run no programs, because real ones need Linux")
     logs = {path.parent.parent.name for path in layout.root.glob("data/store-*/wal/*")}
     if has_run(where) and logs != set(members(spec)):
         found = await disk_findings(layout, spec)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import threading
 import time
 from collections import deque
@@ -98,5 +97,7 @@ def _ticks() -> tuple[int, int]:
 
 
 def _free_memory() -> float:
-    sizes = dict(re.findall(r"(MemTotal|MemAvailable): +(\d+)", Path("/proc/meminfo").read_text()))
-    return int(sizes["MemAvailable"]) / int(sizes["MemTotal"])
+    import psutil
+
+    memory = psutil.virtual_memory()
+    return memory.available / memory.total

@@ -17,8 +17,7 @@ LOST = "no real images, and pods see and can change your files, at their own pat
 def default_runtime() -> str:
     """Returns `container`, or else the best that this machine has, with a notice of what is lost."""
     if not IS_LINUX:
-        notice("pods are simulated here and run no programs, because real ones need Linux (--runtime simulated)")
-        return "simulated"
+        return "simulated"  # `up` says so at every start
     from cluster._world.proc.sandbox import support
 
     if why := support.unavailable():

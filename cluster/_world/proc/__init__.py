@@ -8,7 +8,8 @@
     └─ containers        what kubelets run; they survive their kubelet, but not their machine's power-off
 
 If the fork server or the supervisor ends, by whatever signal, all other processes end too: the kernel kills them by
-PDEATHSIG, and each of the two kills what is left when their common socket closes.
+PDEATHSIG on Linux, and each of the two kills what is left when their common socket closes. `platform/` says what
+differs on other systems.
 
 A worker that makes many runs forks each fork server from one template (`supervisor/template.py`).
 

@@ -48,13 +48,20 @@ def _spawned_as(words: list[str]) -> list[str]:
     return words[at + 1 : at + 4] if at and words[at - 1] == "-m" and len(words) >= at + 4 else []
 
 
+def psutil_errors() -> tuple[type[Exception], ...]:
+    """Returns what psutil raises for a process that ends or is another's. On macOS not all of it is its own."""
+    import psutil
+
+    return psutil.Error, OSError, RuntimeError
+
+
 def _processes() -> Iterator[psutil.Process]:
     """Yields those that this account may look into."""
     import psutil
 
     account = os.geteuid()
     for pid in psutil.pids():
-        with suppress(psutil.Error, OSError):
+        with suppress(*psutil_errors()):
             process = psutil.Process(pid)
             if account in (0, process.uids().effective):
                 yield process
@@ -68,7 +75,7 @@ def name_of(pid: int) -> str:
         process = psutil.Process(pid)
         marks = [] if IS_LINUX else _spawned_as(process.cmdline())
         return marks[0] if marks else process.name()
-    except psutil.Error:
+    except psutil_errors():
         return ""
 
 
@@ -97,10 +104,9 @@ def _named_roots(wanted: str | None) -> Iterator[RootProcess]:
 
 
 def _spawned_roots() -> Iterator[RootProcess]:
-    import psutil
 
     for process in _processes():
-        with suppress(psutil.Error, OSError):
+        with suppress(*psutil_errors()):
             if (marks := _spawned_as(process.cmdline())) and marks[0] in (FORK_SERVER, SUPERVISOR):
                 name, folder, inode = marks
                 is_there = os.path.isdir(folder) and str(os.stat(folder).st_ino) == inode
@@ -109,11 +115,10 @@ def _spawned_roots() -> Iterator[RootProcess]:
 
 def with_variable(name: str, beginning: str) -> list[int]:
     """Processes that were started with a variable whose value begins so."""
-    import psutil
 
     found = []
     for process in _processes():
-        with suppress(psutil.Error, OSError):
+        with suppress(*psutil_errors()):
             if (value := process.environ().get(name)) is not None and value.startswith(beginning):
                 found.append(process.pid)
     return found
@@ -128,7 +133,7 @@ def listener(ip: str, port: int) -> int:
         sockets = psutil.net_connections("tcp4")
         return next((each.pid or 0 for each in sockets if each.status == "LISTEN" and each.laddr in wanted), 0)
     for process in _processes():  # macOS shows the sockets of all processes at once only to root
-        with suppress(psutil.Error, OSError):
+        with suppress(*psutil_errors()):
             if any(each.status == "LISTEN" and each.laddr in wanted for each in process.net_connections("tcp4")):
                 return process.pid
     return 0

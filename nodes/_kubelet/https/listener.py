@@ -17,13 +17,13 @@ from typing import Any, TypeVar
 from aiohttp import web
 
 from cluster._base.address_plan import is_private
-from cluster._base.addresses import KUBELET_PORT
 from cluster._base.backoff import Backoff
 from cluster._kubernetes.apiserver.auth.authentication import bearer_token, user_from_certificate
 from cluster._world.host import Host
 from cluster._world.proc.layout import NETNS_SOCKET
 from cluster._world.proc.netns.client import socket_at
 from cluster._world.proc.pack.guest import GuestLinks
+from cluster._world.proc.platform.endpoints import Endpoint, kubelet_endpoint
 from nodes._kubelet.config import Config
 from nodes._kubelet.https.access import Credentials
 from nodes._kubelet.https.pages import Pages
@@ -42,19 +42,21 @@ class Listener:
 
     async def run(self) -> None:
         """Serves for ever. A kubelet whose port is taken runs its pods all the same, and tries again."""
+        if (endpoint := kubelet_endpoint(self._config.node_ip)) is None:
+            return await asyncio.Future[None]()
         for delay in RETRIES.delays():
             try:
-                await _on(self._socket_loop, self._listen())
+                await _on(self._socket_loop, self._listen(endpoint))
             except* OSError as errors:
                 self._note_failure(str(errors.exceptions[0]))
             await asyncio.sleep(delay)
 
-    async def _listen(self) -> None:
+    async def _listen(self, endpoint: Endpoint) -> None:
         ip, netns = self._config.node_ip, Path(self._config.container_socket).parent / NETNS_SOCKET
         with await socket_at(netns, ip) if is_private(ip) else socket.socket() as sock:
             sock.setblocking(False)
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            sock.bind((ip, KUBELET_PORT))
+            sock.bind(endpoint)
             sock.listen()
             server = web.Server(
                 self._answer, handler_cancellation=True, access_log=None, keepalive_timeout=IDLE_SECONDS
@@ -92,7 +94,8 @@ class Listener:
         return web.Response(status=page.status, body=page.body, headers={"Content-Type": page.content_type})
 
     def _note_failure(self, error: str) -> None:
-        self._host.note("listen-failed", {"ip": self._config.node_ip, "port": KUBELET_PORT, "error": error})
+        ip, port = kubelet_endpoint(self._config.node_ip) or ("", 0)
+        self._host.note("listen-failed", {"ip": ip, "port": port, "error": error})
 
 
 def _on(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> asyncio.Future[T]:

@@ -22,6 +22,7 @@ from cluster._course.labs.process.guards import GRACE_SECONDS
 from cluster._course.labs.process.modules import PREFIX
 from cluster._course.labs.process.signals import KilledError, outside_signal
 from cluster._course.labs.process.values import decode, encode
+from cluster._world.proc.platform import IS_LINUX
 from cluster._world.proc.supervisor.os_process import state_of
 
 SILENT_SECONDS = 50.0
@@ -170,7 +171,7 @@ class SolutionProcess:
         if state == "stopped":
             self.close()
             raise KilledError(signal.SIGSTOP)
-        if state not in ("running", "disk-sleep"):
+        if state not in ("running", "disk-sleep") or not IS_LINUX:  # macOS calls a process that waits running too
             raise self._ended(f"no answer in {SILENT_SECONDS:g} s: a solution never waits")
 
     def _cause_of_end(self) -> SolutionError | KilledError:

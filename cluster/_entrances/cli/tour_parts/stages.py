@@ -9,17 +9,16 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster._base.config import ClusterSpec
 from cluster._entrances.cli.tour_parts.report import TourReport
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, name_of, uid_of
-from cluster._kubernetes.topology import ClusterPaths, Placement, placements
+from cluster._kubernetes.topology import ClusterPaths, placements
 from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.connection.session import Session
 from cluster._library.lifecycle import boot
-from cluster._library.lifecycle.boot import endpoint
 from cluster._library.spec import options
 from cluster._world.proc.launch import down
+from cluster._world.proc.platform.endpoints import Endpoint
 from cluster._world.proc.supervisor.registry import is_free
 from cluster._world.proc.world import ProcWorld
 from cluster._world.sim import SimWorld
@@ -36,9 +35,9 @@ class Stage:
     running: RunningCluster
     now: Callable[[], float]
     """Returns the time of day by the clock that stamps the cluster's objects."""
-    ask: Callable[[str, int, Sequence[Object]], Awaitable[str]]
+    ask: Callable[[str, int, Sequence[Object]], Awaitable[str]] | None
     """Sends a request to an address and a port, and returns the name of the given pod that has answered, or "".
-    Raises OSError if no answer comes."""
+    Raises OSError if no answer comes. Simulated pods of real processes cannot be asked."""
 
 
 def _show_machines(tour: TourReport, machines: Mapping[str, str]) -> None:
@@ -50,7 +49,8 @@ def _show_machines(tour: TourReport, machines: Mapping[str, str]) -> None:
 # ── real processes ───────────────────────────────────────────────────────────────────────────────────────────
 
 
-async def start_processes(tour: TourReport, plan: boot.Boot, where: Path) -> list[Placement]:
+async def start_processes(tour: TourReport, plan: boot.Boot, where: Path) -> list[Endpoint]:
+    """Returns the places of the components on the bus."""
     spec, placed = plan.spec, placements(plan.spec, ClusterPaths(pki="pki"))
     tour.title(f"1 Start a cluster of {spec.masters} masters and {spec.workers} workers")
     began = time.monotonic()
@@ -65,7 +65,7 @@ async def start_processes(tour: TourReport, plan: boot.Boot, where: Path) -> lis
         f"{len(alive)} components run, each in a process of its own",
     )
     tour.expect(True, f"all nodes are Ready {seconds:.2f} s after the start")
-    return placed
+    return [(host["ip"], host["port"]) for host in hosts]
 
 
 def _alive(pid: int | None) -> bool:
@@ -81,7 +81,7 @@ def process_stage(running: RunningCluster) -> Stage:
         text = await fetch(ip, port)
         return next((name for name in map(name_of, pods) if name in text), "")
 
-    return Stage(running, time.time, ask)
+    return Stage(running, time.time, None if running.context.spec.runtime == "simulated" else ask)
 
 
 async def fetch(ip: str, port: int, timeout: float = _REQUEST_TIMEOUT) -> str:
@@ -96,7 +96,7 @@ async def fetch(ip: str, port: int, timeout: float = _REQUEST_TIMEOUT) -> str:
     return data.decode(errors="replace")
 
 
-async def stop_processes(tour: TourReport, spec: ClusterSpec, where: Path, placed: list[Placement]) -> None:
+async def stop_processes(tour: TourReport, where: Path, endpoints: Sequence[Endpoint]) -> None:
     if not (where / "cluster.json").exists():
         return
     tour.title("6 Stop the cluster")
@@ -104,13 +104,13 @@ async def stop_processes(tour: TourReport, spec: ClusterSpec, where: Path, place
     if ProcWorld(where).layout.is_up():
         down(where)
     left = [pid for pid in pids if _alive(pid)]
-    taken = [f"{ip}:{port}" for ip, port in (endpoint(spec, p) for p in placed) if not is_free(ip, port)]
+    taken = [f"{ip}:{port}" for ip, port in endpoints if not is_free(ip, port)]
     sockets = [p.name for p in (where / "run").glob("*.sock")] if (where / "run").exists() else []
     tour.data["down"] = {"ended": len(pids) - len(left), "left": left, "ports": taken, "sockets": sockets}
     tour.expect(not left, f"{len(pids) - len(left)} processes ended, {len(left)} are left")
     tour.expect(
         not taken and not sockets,
-        f"all {len(placed)} ports are free again{', but not ' + str(taken + sockets) if taken + sockets else ''}",
+        f"all {len(endpoints)} ports are free again{', but not ' + str(taken + sockets) if taken + sockets else ''}",
     )
 
 

@@ -79,25 +79,42 @@ async def _deployment(tour: TourReport, stage: Stage) -> None:
         tour.write_line(f"   {name_of(pod)} runs on {pod_node(pod)} at {pod['status']['podIP']}")
     service = await client.get("Service", "nginx", "default")
     ip, port = service["spec"]["clusterIP"], service["spec"]["ports"][0]["port"]
-    counts = dict.fromkeys(map(name_of, pods), 0)
-
-    async def all_answer() -> bool:
-        for _ in range(6):
-            with suppress(OSError):
-                if name := await stage.ask(ip, port, pods):
-                    counts[name] += 1
-        return all(counts.values())
-
-    await _until("an answer from each pod", all_answer, 10)
     tour.expect(True, f"both pods are Ready after {ready:.2f} s")
-    answers = ", ".join(f"{c} from {n}" for n, c in counts.items())
-    tour.expect(all(counts.values()), f"the Service at {ip}:{port} answers through both pods: {answers}")
+    counts = await _try_service(tour, stage, (ip, port), pods)
     successor, seconds = await _replace(client, pods[0])
     tour.data["deployment"] = {"ready_seconds": round(ready, 3), "service": f"{ip}:{port}", "answers": counts}
     tour.data["deployment"] |= {"deleted": name_of(pods[0]), "successor": successor, "seconds": round(seconds, 3)}
     tour.expect(
         bool(successor), f"{name_of(pods[0])} was deleted; {successor} is Ready in its place after {seconds:.2f} s"
     )
+
+
+async def _try_service(tour: TourReport, stage: Stage, to: tuple[str, int], pods: list[Object]) -> dict[str, int]:
+    """Returns how often each pod has answered. Where none can be asked, it looks at the Service's endpoints."""
+    client, ask = await stage.running.context.client(), stage.ask
+    counts, place = dict.fromkeys(map(name_of, pods), 0), f"{to[0]}:{to[1]}"
+    if ask is None:
+
+        async def both_listed() -> bool:
+            slices = (await client.list("EndpointSlice", "default"))["items"]
+            ready = [end for each in slices for end in each.get("endpoints") or () if end["conditions"]["ready"]]
+            return counts.keys() <= {end.get("targetRef", {}).get("name") for end in ready}
+
+        await _until("both pods among the endpoints", both_listed, 10)
+        tour.expect(True, f"the Service at {place} has both pods as endpoints; they are simulated and answer nothing")
+        return {}
+
+    async def all_answer() -> bool:
+        for _ in range(6):
+            with suppress(OSError):
+                if name := await ask(*to, pods):
+                    counts[name] += 1
+        return all(counts.values())
+
+    await _until("an answer from each pod", all_answer, 10)
+    answers = ", ".join(f"{c} from {n}" for n, c in counts.items())
+    tour.expect(all(counts.values()), f"the Service at {place} answers through both pods: {answers}")
+    return counts
 
 
 async def _replace(client: Client, pod: Object) -> tuple[str, float]:

@@ -11,6 +11,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 
+from cluster._world.proc.platform import IS_LINUX
+from cluster._world.proc.supervisor.os_process import cpu_seconds
+
 TICK = 0.05
 """Seconds between two samples."""
 SLOWEST = 50
@@ -26,6 +29,8 @@ class Load:
 
 
 def load_of(pids: Iterable[int]) -> Load:
+    if not IS_LINUX:  # only /proc tells whether a thread waits for a core
+        return Load(False, sum(map(cpu_seconds, pids)))
     busy, ticks = False, 0
     for pid in pids:
         with suppress(OSError, IndexError):  # it has ended

@@ -16,12 +16,15 @@ from functools import lru_cache, partial
 from pathlib import Path
 
 from cluster._base.address_plan import is_private
+from cluster._base.addresses import KUBELET_PORT
 from cluster._kubernetes.apiserver.outbound import messages
 from cluster._kubernetes.apiserver.outbound.backends import Backend, CallFailed, Tls, is_cluster_address
 from cluster._kubernetes.apiserver.outbound.messages import CHUNKED, SWITCHING_PROTOCOLS, Headers, Request, Response
 from cluster._kubernetes.pki.ca import is_signed_by_bundle
 from cluster._world.proc.layout import NETWORK_SOCKET
 from cluster._world.proc.network.client import connect_as_host
+from cluster._world.proc.platform import IS_LINUX
+from cluster._world.proc.platform.endpoints import Endpoint, kubelet_endpoint
 
 MAX_HEAD_BYTES = PART_BYTES = 64 << 10
 MAX_CALLS = 500
@@ -182,15 +185,23 @@ class Transport:
         return is_private(ip) if is_private(self._own_ip) else is_cluster_address(ip) and not is_private(ip)
 
     async def _dial_address(self, ip: str, backend: Backend) -> socket.socket:
+        to = ip, backend.port
         if self._data_path is not None and self._is_inside(ip):
-            return await connect_as_host(
-                self._host, self._own_ip, (ip, backend.port), self._data_path, confined=backend.confined
-            )
+            if IS_LINUX:
+                return await connect_as_host(self._host, self._own_ip, to, self._data_path, confined=backend.confined)
+            to = self._without_data_path(ip, backend.port)
         sock = socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET)
         with _closed_on_error(sock.close):
             sock.setblocking(False)
-            await asyncio.get_running_loop().sock_connect(sock, (ip, backend.port))
+            await asyncio.get_running_loop().sock_connect(sock, to)
         return sock
+
+    def _without_data_path(self, ip: str, port: int) -> Endpoint:
+        """Returns where a kubelet of this cluster listens. Its pods are simulated, so nothing else answers."""
+        is_own = ip.split(".")[:2] == self._own_ip.split(".")[:2]
+        if is_own and port == KUBELET_PORT and (endpoint := kubelet_endpoint(ip)):
+            return endpoint
+        raise OSError(errno.ECONNREFUSED, "")
 
 
 class _Connection:

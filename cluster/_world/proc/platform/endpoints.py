@@ -10,7 +10,7 @@ macOS has only 127.0.0.1, unless root adds aliases. There the subnet S stands fo
     +41 to +99  the hosts' sockets on the bus; further ones get ports from the kernel
 
 All lie below the ports that kernels give to outgoing connections. Nodes, pods and Services keep their addresses in the
-API, since nothing dials those of simulated pods.
+API, and nothing listens at those.
 """
 
 from __future__ import annotations
@@ -47,12 +47,15 @@ def api_url(subnet: int, machine: str = BALANCER) -> str:
     return f"https://{ip}:{port}"
 
 
-def kubelet_endpoint(node: str, node_ip: str) -> Endpoint | None:
-    """Returns where a node's kubelet serves HTTPS, or None if no port is left for it."""
+def kubelet_endpoint(node_ip: str) -> Endpoint | None:
+    """Returns where the kubelet of the node with this address serves HTTPS, or None if it has no port."""
     if IS_LINUX:
         return node_ip, KUBELET_PORT
-    offset = _KUBELETS + split_machine(node)[1]
-    return (LOCALHOST, port_block(int(node_ip.split(".")[1]))[offset]) if offset < _CLAIM else None
+    subnet = int(node_ip.split(".")[1])
+    for number, port in enumerate(port_block(subnet)[_KUBELETS:_CLAIM]):
+        if machine_ip(subnet, f"worker-{number}") == node_ip:
+            return LOCALHOST, port
+    return None
 
 
 def claim_endpoint(subnet: int) -> Endpoint:

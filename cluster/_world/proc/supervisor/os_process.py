@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from cluster._world.proc.platform import IS_LINUX
+from cluster._world.proc.process_table import psutil_errors
 
 if TYPE_CHECKING:
     import psutil
@@ -103,7 +104,7 @@ def _ask(pid: int, question: Callable[[psutil.Process], T], unknown: T) -> T:
 
     try:
         return question(psutil.Process(pid)) if pid > 0 else unknown
-    except psutil.Error:
+    except psutil_errors():
         return unknown
 
 
@@ -131,6 +132,11 @@ def is_alive(pid: int) -> bool:
 def parent_of(pid: int) -> int:
     """0 if unknown."""
     return _ask(pid, lambda process: process.ppid(), 0)
+
+
+def cpu_seconds(pid: int) -> float:
+    """0 if unknown."""
+    return _ask(pid, lambda process: float(sum(process.cpu_times()[:2])), 0.0)
 
 
 def resident_bytes(pid: int) -> int:

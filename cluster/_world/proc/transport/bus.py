@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import signal
+import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
@@ -24,6 +25,7 @@ from cluster._world.faults import Corrupt, Link
 from cluster._world.host import Address, Envelope, Receiver, Refusal
 from cluster._world.journal import DELIVER, RAFT, SEND
 from cluster._world.proc.journal import Journal
+from cluster._world.proc.platform import IS_LINUX
 from cluster._world.proc.transport.curve_auth import OVERHEAD, CurveAuth, SocketAuth
 from cluster._world.proc.transport.curve_keys import KeyPair
 from cluster._world.proc.transport.local_end import LocalEnd
@@ -112,7 +114,7 @@ class ZmqBus(LocalEnd):
         if self.keys is not None:
             self._socket_auth = self.auth.protect(sock, self.keys, self.network, self.note)
         try:
-            sock.bind(me.endpoint)
+            _bind_patiently(sock, me.endpoint)
         except zmq.ZMQError as error:
             self._unbind(sock)
             remedy = f"end the process that has it, or choose another port for {self._name}"
@@ -391,3 +393,13 @@ class ZmqBus(LocalEnd):
             peer_socket.close()
         self.peer_sockets.clear()
         self._unbind(self._router)
+
+
+def _bind_patiently(sock: zmq.Socket[bytes], endpoint: str) -> None:
+    """Peers bind a port for a moment to see whether its host is up. Only Linux lets the host bind it meanwhile."""
+    for _ in range(0 if IS_LINUX else 20):
+        with suppress(zmq.ZMQError):
+            sock.bind(endpoint)
+            return
+        time.sleep(0.005)
+    sock.bind(endpoint)
