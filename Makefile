@@ -1,7 +1,7 @@
 # make test: the cheap tests and the README's promises, in five minutes. make test-all: what CI runs.
 # make soak: the long experiments. docs/contributing/testing.md explains these and the other targets.
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
-# `make tour` must work with GNU make 3.81 and without GNU's coreutils, which is what macOS has.
+# `make tour` and `make test` must work with GNU make 3.81 and without GNU's coreutils, as on macOS.
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
@@ -10,7 +10,9 @@ TIERS ?= fast slow
 JOBS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster._base.compiled.build --list),compiled,plain)
 INSTALL := CAPSTAN_VENV="$(VENV)" $(PYTHON) -m tests.install
-PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
+# `make test IMITATE=mac` runs the tests in the imitation of macOS.
+IMITATION := $(if $(IMITATE),env PYTHONPATH="$(CURDIR)/tests/$(IMITATE)/site:$(CURDIR)")
+PYTEST := $(IMITATION) $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
 # Each lane leaves what its tests cost in build/durations.
 MORE = -p tests.record_durations $(TIERS:%=--tier %)
 # The fast tier needs few libraries and no compiler. It uses compiled cores only if they are there.
@@ -21,7 +23,7 @@ ALLOCATOR = $(if $(JEMALLOC),LD_PRELOAD=$(JEMALLOC) PYTHONMALLOC=malloc MALLOC_C
 JEMALLOC_OPTIONS := thp:always,metadata_thp:always,dirty_decay_ms:-1,narenas:1
 # A cluster uses CPU for as long as its test lasts, so the lanes without processes give way to those tests.
 SHARED = $(ALLOCATOR) nice $(PYTEST) -n $(JOBS) --dist worksteal $(MORE)
-SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
+SIDE_BY_SIDE := --no-print-directory --keep-going $(if $(filter output-sync,$(.FEATURES)),--output-sync=recurse)
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -113,6 +115,7 @@ lint: $(VENV)/.test
 
 types: $(VENV)/.installed
 	$(BIN)/mypy
+	$(BIN)/python -m tests.mac.type_check
 
 check: lint types
 	$(BIN)/python -m pytest -q tests/test_architecture.py

@@ -49,6 +49,8 @@ def ordinary_account(request, tmp_path_factory):
     if os.geteuid() != 0 or not any(fnmatch(file, pattern) for pattern in ORDINARY):
         yield
         return
+    if sys.platform != "linux":
+        pytest.skip("needs Linux, or another account than root")
     kept = tmp_path_factory.mktemp(Path(file).stem)
     home = Path(tempfile.mkdtemp(prefix="pytest-account-", dir="/tmp"))  # only root can enter pytest's folders
     try:

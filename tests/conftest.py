@@ -8,6 +8,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
+import socket
 from collections import Counter
 from collections.abc import Generator
 from pathlib import Path
@@ -17,9 +18,18 @@ from hypothesis import HealthCheck, settings
 
 from cluster._base import compiled, state_search
 from cluster._entrances.cli.command_server import client as command_client
+from cluster._world.proc.platform import can_fork_safely
 from tests import examples, lanes
 
-pytest_plugins = ["tests.accounts", "tests.pod_networks", "tests.skips", "tests.tiers", "tests.watchdog"]
+pytest_plugins = [
+    "tests.accounts",
+    "tests.mac.skips",
+    "tests.pod_networks",
+    "tests.skips",
+    "tests.tiers",
+    "tests.watchdog",
+]
+_INET_NTOP = socket.inet_ntop
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -117,6 +127,9 @@ def forked_clusters(ordinary_account: None) -> Generator[None]:
     """Has the tests' command server fork the clusters that a file starts from Python, which saves a second for each.
 
     Tests of that start itself, or of what a cluster inherits, go without it."""
+    if not can_fork_safely():
+        yield
+        return
     from cluster._world.proc.supervisor import prefork
     from tests.proc.command_server import forking_clusters, server
 
@@ -128,6 +141,11 @@ def forked_clusters(ordinary_account: None) -> Generator[None]:
 @pytest.fixture
 def rewrite(request: pytest.FixtureRequest) -> bool:
     return bool(request.config.getoption("--rewrite"))
+
+
+def pytest_runtest_setup() -> None:
+    """Importing the benchmarks' pysyncobj replaces a function that psutil needs with one for Windows."""
+    socket.inet_ntop = _INET_NTOP
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)

@@ -8,8 +8,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
-from cluster._base.addresses import machine_ip
-from cluster._kubernetes.topology import PORTS
+from cluster._world.proc.platform.endpoints import bus_ports
+from cluster._world.proc.supervisor.registry import default_address
 
 NUMBERS = (*range(1, 20), *range(220, 255))
 """Clusters that choose their subnet by themselves take others: `cluster._library.spec.subnets.free_subnet`."""
@@ -25,7 +25,7 @@ def _claim() -> tuple[int, IO[str]]:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             # A test run that was killed may have left its cluster behind.
-            socket.create_server((machine_ip(number, "master-0"), PORTS["store"])).close()
+            socket.create_server((default_address("master-0", number), bus_ports(number)[0])).close()
         except OSError:
             file.close()
         else:

@@ -1,7 +1,6 @@
 """Reads in typeshed, which mypy ships, the names of the standard library that Linux has and macOS lacks."""
 
 import ast
-import sys
 from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
@@ -43,7 +42,3 @@ def lacking(module: str) -> list[str]:
 def table() -> str:
     """Returns the text of site/lacking.txt, which spares each imitating process this work and the need for mypy."""
     return "".join(f"{module} {' '.join(lacking(module))}\n" for module in MODULES)
-
-
-if __name__ == "__main__":
-    sys.stdout.write(table())

@@ -101,6 +101,24 @@ class Fork:
         self.send_signal(signal.SIGKILL)
 
 
+class _Spawned(subprocess.Popen):
+    """A command that is a new Python, with the `wait` of a `Fork`."""
+
+    def wait(self, timeout=None):
+        with suppress(subprocess.TimeoutExpired):
+            return super().wait(timeout)
+        return None
+
+
+def start_command(words, folder, streams):
+    """Starts `launch.py` with these three descriptors, as a fork of the server where that is safe."""
+    from cluster._world.proc.platform import can_fork_safely  # the server chooses its cores before any such import
+
+    if not can_fork_safely():
+        return _Spawned([sys.executable, LAUNCH, *words], -1, None, *streams, cwd=folder)
+    return Fork(server(), request_for("launch", words, folder, os.environ), [*streams, server().fileno()])
+
+
 def _import_all():
     gc.disable()  # imports leave little garbage
     from cluster._base import compiled

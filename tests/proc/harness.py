@@ -16,7 +16,7 @@ from typing import NamedTuple
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import call_blocking
 from tests.proc.command_server import LAUNCH as LAUNCH
-from tests.proc.command_server import Fork, request_for, server
+from tests.proc.command_server import start_command
 from tests.subnets import SUBNET
 
 PATIENCE = 120.0
@@ -74,8 +74,7 @@ class Command:
         self.stdout = open(out, encoding="utf-8")
         with tempfile.TemporaryFile() as given:
             os.pwrite(given.fileno(), stdin.encode(), 0)
-            fds = [given.fileno(), their_out, self._error.fileno(), server().fileno()]
-            fork = Fork(server(), request_for("launch", self.words, folder, os.environ), fds)
+            fork = start_command(self.words, folder, (given.fileno(), their_out, self._error.fileno()))
         os.close(their_out)
         self._fork, self.pid, self.send_signal = fork, fork.pid, fork.send_signal
 

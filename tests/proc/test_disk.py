@@ -37,7 +37,7 @@ class Syncs:
         self.error = 0
         self.gate = threading.Event()
         self.gate.set()
-        self._real = os.fdatasync
+        self._real = getattr(os, "fdatasync", os.fsync)
 
     def __call__(self, fd: int) -> None:
         self.threads.append(threading.current_thread().name)

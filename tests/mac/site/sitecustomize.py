@@ -138,7 +138,8 @@ def adapt_psutil(module):
     def net_connections(kind="inet"):
         raise module.AccessDenied  # on macOS that takes root
 
-    module.net_connections = net_connections
+    module.net_connections, status = net_connections, module.Process.status
+    module.Process.status = lambda self: status(self).replace("sleeping", "running")  # as in the kernel's table there
     for name in ("cpu_affinity", "cpu_num", "io_counters", "ionice", "memory_maps", "rlimit"):
         if name in vars(module.Process):
             delattr(module.Process, name)

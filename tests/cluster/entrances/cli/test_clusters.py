@@ -4,7 +4,6 @@ import json
 import os
 import shlex
 import shutil
-import sys
 
 import pytest
 
@@ -115,15 +114,6 @@ def test_a_reminder_of_many_clusters_is_short(tmp_path):
     lines = whereabouts.reminder([whereabouts.Running(tmp_path / f".capstan/c{n}", n, False) for n in range(20)])
     assert len(lines) == 4
     assert lines[-1].startswith("17 more run")
-
-
-def test_ls_and_doctor_work_on_another_system(tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(sys, "platform", "darwin")
-    assert main(["ls", "-o", "json"]) == 0
-    assert json.loads(capsys.readouterr().out) == []
-    assert main(["doctor"]) == 0
-    assert "runs the simulator" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(("obstacle", "wish", "advised"), [("old", "", True), ("old", "plain", False), ("", "", False)])
