@@ -1,8 +1,9 @@
 """How fast the simulated world is: the default cluster through a failover, a run of a hunt, an idle cluster with
 Kubernetes' own times, runs of a store a second on every core, whether failing seeds repeat, and the memory of a run.
 
-`--only` takes default, hunt, cluster, runs, compiled, large, replays, memory and longest. The last takes minutes, and
-runs only if it is named, and then once. The first two also measure the checkout in $CAPSTAN_PEER, if that is set."""
+`--only` takes default, hunt, cluster, runs, compiled, large, replays, memory, standing, longest and day. The last three
+take minutes to an hour, and run only if they are named; `standing` and `day` are about `up --world sim`. The first two
+also measure the checkout in $CAPSTAN_PEER, if that is set."""
 
 from __future__ import annotations
 
@@ -14,6 +15,7 @@ from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 
 from bench._harness import default_cluster as _default_cluster
+from bench._harness import standing_cluster as _standing_cluster
 from bench.rows import Options, Row, missing, row
 from bench.sim_cores import play_on_both
 from bench.sim_memory import peak_of
@@ -29,8 +31,9 @@ from cluster._experiments.execution.register import Plan, run_register
 from cluster._kubernetes.topology import workers
 from cluster._world.sim import SimWorld
 
-_PARTS = ("default", "hunt", "cluster", "runs", "compiled", "large", "replays", "memory", "longest")
-"""The last is measured only if `--only` names it."""
+_PARTS = ("default", "hunt", "cluster", "runs", "compiled", "large", "replays", "memory")
+_LONG_PARTS = ("standing", "longest", "day")
+"""These are measured only if `--only` names them."""
 VIRTUAL = 300.0
 """Seconds that the whole cluster runs after its nodes are Ready."""
 WORKERS, LARGE_SECONDS = 300, 4.0
@@ -141,15 +144,20 @@ def _all(pool: WorkerPool, tasks: list[Task]) -> list[TaskResult]:
 
 
 def run(options: Options) -> list[Row]:
-    parts, rounds = options.only or _PARTS[:-1], options.times(5)
-    if unknown := set(parts) - set(_PARTS):
-        raise UsageError(f"no part {min(unknown)!r}", place="--only", remedy=f"some of {', '.join(_PARTS)}")
+    parts, rounds = options.only or _PARTS, options.times(5)
+    if unknown := set(parts) - {*_PARTS, *_LONG_PARTS}:
+        remedy = f"some of {', '.join((*_PARTS, *_LONG_PARTS))}"
+        raise UsageError(f"no part {min(unknown)!r}", place="--only", remedy=remedy)
     rows: list[Row] = []
     cores = os.cpu_count() or 1
     if "default" in parts:
         rows += _default_cluster.failover_rows(rounds)
     if "hunt" in parts:
         rows += _default_cluster.hunt_rows(rounds)
+    if "standing" in parts:
+        rows += _standing_cluster.rows(rounds)
+    if "day" in parts:
+        rows += _standing_cluster.day_rows()
     if "cluster" in parts:
         rows += _cluster_rows(rounds)
     if "runs" in parts:

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from cluster._library.experiments.sweeps import Sweep, sweep
     from cluster._library.explanation.why import Answer
     from cluster._library.federation.status import MemberStatus
+    from cluster._library.simulation.control import TimeState
+    from cluster._library.simulation.outcomes import Comparison
     from cluster._own_hosts.face import Cause, Host, Message
     from cluster._own_hosts.store import StoreEntry
     from cluster._survive.command.answer import Survival
@@ -40,6 +42,7 @@ __all__ = [
     "AsyncFederation",
     "Cause",
     "Cluster",
+    "Comparison",
     "ExposedPort",
     "Fault",
     "FaultInForce",
@@ -53,6 +56,7 @@ __all__ = [
     "StoreEntry",
     "Survival",
     "Sweep",
+    "TimeState",
     "UsageError",
     "load",
     "run",

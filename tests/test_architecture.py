@@ -31,7 +31,10 @@ WINGS = (
 
 IN_CIRCLES = {
     *(f"cluster._kubernetes.apiserver.{name}" for name in ("bus", "component")),
-    *(f"cluster._kubernetes.apiserver.rest.{name}" for name in ("handlers", "metrics", "request_metrics", "server")),
+    *(
+        f"cluster._kubernetes.apiserver.rest.{name}"
+        for name in "handlers metrics over_bus request_metrics server".split()
+    ),
     *(f"store.engines.eventual.{name}" for name in ("member", "replication", "service")),
     *(f"store.engines.raftos.{name}" for name in ("member", "service")),
     *(f"store.mvcc.{name}" for name in ("space", "transactions")),
@@ -418,6 +421,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._course.labs.hosts.folders",
         *LIBRARY,
     ),
+    "cluster._library.simulation.server": ("cluster._library", "cluster._kubernetes.apiserver", *LIBRARY),
     "cluster._library.real_hunt": ("cluster._library", "cluster._experiments.campaign", *LIBRARY),
     "cluster._library.experiments.sweeps": ("cluster._library", "cluster._experiments.campaign", *LIBRARY),
     "cluster._entrances.python": ("cluster._library", "cluster._survive", *LIBRARY),
@@ -636,7 +640,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/apiserver/audit": "log",
     "cluster/_kubernetes/apiserver/auth": "authenticator bootstrap_roles",
     "cluster/_kubernetes/apiserver/registry": "all_kinds computed_kinds custom_metrics event_bundles metrics_api reads",
-    "cluster/_kubernetes/apiserver/rest": "handlers request_metrics webhook_client",
+    "cluster/_kubernetes/apiserver/rest": "handlers over_bus request_metrics webhook_client",
     "cluster/_kubernetes/apiserver/rest/streaming": "exec logs port_forward watch",
     "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read connection encryption health member_monitor",
     "cluster/_own_hosts": "api component face guard inbox store",

@@ -91,6 +91,7 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     "fault": (INFO, _fault),
     "held": (INFO, "fault {id} in force: {type}"),
     "not-healed": (WARNING, "the fault {id} could not be ended: {error}"),
+    "not-released": (WARNING, "a fault of a program that has ended could not be undone: {error}"),
     "heal": (INFO, "fault {rule} healed"),
     "expire": (INFO, "fault {rule} expired"),
     # the store

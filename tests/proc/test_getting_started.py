@@ -14,7 +14,7 @@ import pytest
 from cluster._library.connection.session import Session
 from cluster._world.proc.launch import down
 from tests.proc.harness import PATIENCE, running, until
-from tests.proc.transcripts import Step, clone_in, steps_of
+from tests.proc.transcripts import Step, clone_in, in_world, steps_of
 
 pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
@@ -30,6 +30,10 @@ TYPED = {
 
 @pytest.mark.fast
 def test_the_whole_page_works_without_kubectl(tmp_path):
+    type_without_kubectl(tmp_path, "proc")
+
+
+def type_without_kubectl(tmp_path, world):
     """As the page advises, `capstan get` takes the place of kubectl. The next test has the one line that needs it."""
     swapped = {}
 
@@ -39,7 +43,7 @@ def test_the_whole_page_works_without_kubectl(tmp_path):
         return re.sub(single, lambda name: f"{name[1]}-{swapped.get(name[2], name[2])}", line)
 
     with clone_in(tmp_path) as clone:
-        for command, shown in steps_of("docs/start/getting-started.md"):
+        for command, shown in (in_world(step, world) for step in steps_of("docs/start/getting-started.md")):
             if not command.startswith("kubectl --context"):
                 printed = clone.follow(Step(as_typed(command), list(map(as_typed, shown))))
             if command == "kubectl get pods -o wide":  # the reader is to power off a worker that has a pod
@@ -49,12 +53,17 @@ def test_the_whole_page_works_without_kubectl(tmp_path):
 
 
 def test_the_commands_do_what_the_page_says(tmp_path):
+    paste_with_kubectl(tmp_path, "proc")
+
+
+def paste_with_kubectl(tmp_path, world):
     """The cut is given to bash without a pause."""
     if not (kubectl := shutil.which("kubectl")):
         pytest.skip("needs kubectl")
     (tmp_path / "scenarios").symlink_to(ROOT / "scenarios")
     script = f"set -e -o pipefail\n. {sys.prefix}/bin/activate\n"
     for line in [*LINES, "capstan down --wipe"]:
+        line = in_world(Step(line, []), world).command
         typed = next((form for start, form in TYPED.items() if line.startswith(start)), "{}").format(line)
         script += "echo @@@\n" + typed.replace("dev-master-0", "dev-$(grep -o 'master-.' cut | sed -n 1p)") + "\n"
     environment = os.environ | {"KUBECONFIG": "", "PATH": f"{os.defpath}:{Path(kubectl).parent}", "HOME": str(tmp_path)}

@@ -76,6 +76,11 @@ with capstan.Cluster.simulated(seed=3, workers=2) as cluster:
     assert needless(loaded_by(story)) <= {"cluster._world.proc.log_levels", "cluster._world.proc.machine_resolver"}
 
 
+def test_the_process_of_a_simulated_cluster_loads_no_library_of_real_ones_before_kubectl_asks():
+    loaded = loaded_by("import cluster._library.simulation.server.process")
+    assert loaded & {"zmq", "uvloop", "aiohttp", "cryptography", "jwt", "psutil", "yaml"} == set()
+
+
 def test_simulated_traffic_does_without_the_sockets_of_the_real_data_path():
     loaded = loaded_by("import nodes._network.datapath.computed")
     assert "nodes._network.datapath.simulated" in loaded

@@ -5,13 +5,17 @@ import re
 import pytest
 
 from tests.proc.harness import until
-from tests.proc.transcripts import Step, clone_in, missing_lines, steps_of
+from tests.proc.transcripts import Step, clone_in, in_world, missing_lines, steps_of
 
 pytestmark = [pytest.mark.proc, pytest.mark.fast]
 
 
 def test_the_three_experiments_print_what_the_readme_shows(tmp_path):
-    *steps, survive = steps_of("README.md")
+    type_experiments(tmp_path, "proc")
+
+
+def type_experiments(tmp_path, world):
+    *steps, survive = (in_world(step, world) for step in steps_of("README.md"))
     assert " survive " in survive.command
     printed = {}
     with clone_in(tmp_path) as clone:

@@ -39,6 +39,16 @@ def steps_of(page):
     return [Step(command, shown) for command, *shown in parts]
 
 
+def in_world(step, world):
+    """Returns a step of a page as it is for a reader who has added `--world sim` to `up`, and changed nothing else."""
+    if world == "proc":
+        return step
+    if step.command.endswith(" up"):
+        shown = [re.sub(r"\d+ processes in \S+ s", "simulated with seed 0", line) for line in step.shown]
+        return Step(f"{step.command} --world sim", shown)
+    return Step(step.command, [line.replace(",balancer,", ",") for line in step.shown])  # it is no host there
+
+
 def save_files_of(page, folder):
     """Writes each listing that the page asks its reader to save. Returns their texts by name."""
     files = dict(

@@ -10,6 +10,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "ls": ("clusters", "List all clusters of your account, in whatever folder."),
         "ui": ("ui", "See the cluster in a browser, and break it with a click."),
         "why": ("why", "Say why something happened or waits, back to the fault or request."),
+        "time": ("cluster_time", "Stop, step, speed up or turn back the time of a simulated cluster."),
         "doctor": ("doctor.command", "Say what is wrong with a cluster, and what mends it."),
         "node": ("lifecycle", "Add a worker to the running cluster, or remove one."),
         "federation": ("federation", "Run several clusters under one hub: up, status, join, leave, down."),

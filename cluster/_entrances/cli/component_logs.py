@@ -12,6 +12,7 @@ from typing import Any
 from cluster._library.connection.component_logs import ComponentLog
 from cluster._library.connection.session import folder
 from cluster._library.messages.gym_rules import refuse_supervisor_in_gym
+from cluster._library.simulation.files import simulated_time
 from cluster._world.proc.layout import Layout
 
 POLL = 0.2
@@ -22,8 +23,10 @@ async def print_component_log(cluster: str, flags: Mapping[str, Any]) -> int:
     """`flags` are those of `logs`: component, journal, follow, tail (-1: all lines), since (seconds back, or None)."""
     layout = Layout.of(folder(cluster))
     refuse_supervisor_in_gym(layout, flags["component"])
+    simulated = simulated_time(layout.root)
+    now = time.time() if simulated is None else simulated.wall
     log = ComponentLog(layout, flags["component"], journal=flags["journal"])
-    begin = 0.0 if flags["since"] is None else time.time() - flags["since"]
+    begin = 0.0 if flags["since"] is None else now - flags["since"]
     tail = None if flags["tail"] < 0 else flags["tail"]
     shown = deque((text for at, text in log.new_lines() if at >= begin), maxlen=tail)
     for text in shown:

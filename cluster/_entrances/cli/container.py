@@ -186,12 +186,20 @@ async def ps_command(session: Session, everything: bool) -> None:
     for pod in (await client.list("Pod", NAMESPACE))["items"]:
         if everything or "running" in _state(pod):
             spec, ports = pod["spec"], ", ".join(_ports(pod, services))
-            rows.append([name_of(pod), spec["containers"][0]["image"], _status(pod), spec.get("nodeName", ""), ports])
+            rows.append(
+                [
+                    name_of(pod),
+                    spec["containers"][0]["image"],
+                    _status(pod, session.world.wall_time()),
+                    spec.get("nodeName", ""),
+                    ports,
+                ]
+            )
     print(out.render_table(["NAME", "IMAGE", "STATUS", "NODE", "PORTS"], rows))
 
 
-def _status(pod: Object) -> str:
-    state, now = _state(pod), time.time()
+def _status(pod: Object, now: float) -> str:
+    state = _state(pod)
     if "running" in state:
         return f"Up {format_age(state['running'].get('startedAt'), now)}"
     if ended := state.get("terminated"):

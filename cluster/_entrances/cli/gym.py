@@ -33,7 +33,7 @@ from cluster._library.lifecycle import boot
 from cluster._library.spec.option_names import cluster_option, renamed
 from cluster._library.spec.runtime_choice import default_runtime
 from cluster._library.spec.subnets import free_subnet
-from cluster._world.proc.launch import down, is_running
+from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 
 HEALTHY_LIMIT = 180.0
@@ -74,13 +74,16 @@ def _command(function: Callable[..., Coroutine[Any, Any, int]]) -> Callable[...,
     show_default=True,
     help="Longest time until the incident begins; with 0 it has begun when the command returns.",
 )
+@click.option("--world", type=click.Choice(("proc", "sim")), default="proc", help="As for `up`.  [default: proc]")
 @_command
-async def start_command(cluster: str, output: str, seed: int | None, calm: str, **wanted: str | None) -> int:
+async def start_command(
+    cluster: str, output: str, seed: int | None, calm: str, world: str, **wanted: str | None
+) -> int:
     """Start the cluster `gym`, in which something will break. It replaces that of the last round."""
     seed = Random().randrange(1_000_000) if seed is None else seed
     name, longest, where = choose(seed, **wanted), parse_duration(calm, place="--calm"), own_folder(cluster)
     _clear(where)
-    await _boot(where)
+    await _boot(where, seed % 2**63 if world == "sim" else None)
     try:
         async with opened(cluster) as running:
             session = running.session
@@ -92,7 +95,7 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
             else:
                 await state.catch_up(session)
     except BaseException:
-        down(where)
+        boot.stop(where)
         raise
     kubeconfig = where / "kubeconfig"
     if output == "json":
@@ -108,10 +111,12 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
     return 0
 
 
-async def _boot(where: Path) -> None:
-    spec = replace(shop.SPEC, subnet=free_subnet(str(where)), runtime=default_runtime())
+async def _boot(where: Path, seed: int | None) -> None:
+    """A cluster with a seed is simulated."""
+    runtime = default_runtime() if seed is None else "simulated"
+    spec = replace(shop.SPEC, subnet=free_subnet(str(where)), runtime=runtime)
     try:
-        await boot.up(where, boot.Boot(spec, wait=False), stop_on_failure=True)
+        await boot.up(where, boot.Boot(spec, wait=False, seed=seed), stop_on_failure=True)
     finally:
         with suppress(FileNotFoundError):  # the mark lets the next round replace a cluster that did not start
             (where / state.LOCK).touch()
@@ -126,7 +131,7 @@ def _clear(where: Path) -> None:
         )
     if (where / state.OPEN).exists() and is_running(Layout.of(where)):
         raise UsageError("a round is open", remedy=f"finish it, or `{state.gym_words(where, 'give-up')}`")
-    down(where, wipe=True)
+    boot.stop(where, wipe=True)
 
 
 async def _open_shop(cluster: RunningCluster) -> None:

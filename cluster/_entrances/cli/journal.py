@@ -20,7 +20,9 @@ from cluster._library.messages.capture import Capture, capturing
 from cluster._library.messages.gym_rules import refuse_supervisor_in_gym, symptoms
 from cluster._library.messages.journal_view import JournalView
 from cluster._library.messages.lines import Lines
+from cluster._library.simulation.files import simulated_time
 from cluster._world.journal import Record
+from cluster._world.journal_text import timestamp
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.journal import journal_files
 from cluster._world.proc.layout import Layout
@@ -32,13 +34,15 @@ NARROWING = (
     "note: this shows every message of the cluster; narrow it with --component, --peer or --kind, "
     "as in --kind 'pod.*' or --kind 'raft.*vote*'"
 )
+_SECONDS = "{:.6f}".format
 
 
 async def print_journal(cluster: str, flags: Flags) -> int:
     if flags["bodies"] and not flags["follow"]:
         raise UsageError("a journal keeps no bodies", place="--bodies", remedy="add --follow, or --run DIR")
     layout = Layout.of(folder(cluster))
-    journals = layout.world.root / "journal"
+    journals, simulated = layout.world.root / "journal", simulated_time(layout.root)
+    now, clock = (time.time(), timestamp) if simulated is None else (simulated.seconds, _SECONDS)
     hosts = {file.host for file in journal_files(journals)}
     wanted = _filter_of(flags, hosts, journals, layout.member)
     is_one_host = len(wanted.hosts) == 1 and wanted.hosts[0] in hosts
@@ -49,7 +53,7 @@ async def print_journal(cluster: str, flags: Flags) -> int:
         capture = await _begin_capture(stack, layout, wanted) if flags["follow"] else None
         view = stack.enter_context(closing(JournalView(layout, wanted)))
         if _shows_past(flags):
-            _print_past(_allowed(view.earlier(), layout, only_host), Lines(wanted), flags, time.time(), journals)
+            _print_past(_allowed(view.earlier(), layout, only_host), Lines(wanted, clock=clock), flags, now, journals)
         is_up = flags["follow"]
         while is_up:
             sys.stdout.flush()
@@ -60,7 +64,7 @@ async def print_journal(cluster: str, flags: Flags) -> int:
                 print("note: a round of the gym has begun, so no more bodies are shown", file=sys.stderr)
             for host in view.skipped:
                 print(f"note: records of {host} are left out, because they came too fast", file=sys.stderr)
-            lines = Lines(wanted, capture.body_of if capture else None, flags["bodies"])
+            lines = Lines(wanted, capture.body_of if capture else None, flags["bodies"], clock)
             for record in records:
                 print(lines.of(record))
     return 0
@@ -81,7 +85,7 @@ def print_journal_of_run(place: Path, flags: Flags) -> int:
     records: Iterable[Record] = (r for r in joined if wanted.has_host(r[2]) and wanted.has_record(r))
     if run.meta.world != "sim":
         records = sorted(records, key=itemgetter(0))
-    _print_past(records, Lines(wanted, body_of, True, "{:.6f}".format), flags, run.meta.seconds, place)
+    _print_past(records, Lines(wanted, body_of, True, _SECONDS), flags, run.meta.seconds, place)
     return 0
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import shlex
+import sys
 import time
 from dataclasses import asdict
 from typing import Any
@@ -21,13 +22,14 @@ from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.topology import placements
-from cluster._library.connection.session import Session, hides_faults, own_folder
+from cluster._library.connection.session import Session, hides_faults, own_folder, suggest
 from cluster._library.doctor import running
 from cluster._library.doctor.finding import summed_up
 from cluster._library.injection.fault_list import current_status
 from cluster._library.lifecycle import boot
 from cluster._library.lifecycle.boot import STATUS_TIMEOUT
 from cluster._library.lifecycle.certificates import KUBECONFIG
+from cluster._library.notices import notice
 from cluster._library.spec.options import given_in, up_options
 from cluster._library.spec.replacements import check_labs
 from cluster._world.held_faults.listing import by_fault, faults_in
@@ -65,15 +67,18 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
         "subnet": spec.subnet,
         "pod_network": spec.pod_network,
     }
+    is_simulated = plan.seed is not None
     if output == "json":
-        print(out.to_json(report))
+        print(out.to_json({**report, "world": "sim", "seed": plan.seed} if is_simulated else report))
     elif spec.only:
-        print(f"cluster {cluster!r} is up: {counted(booted.processes, 'host')} in {started:.2f} s")
+        print(f"cluster {cluster!r} is up: {counted(len(placements(spec)), 'host')} in {started:.2f} s")
         _print_added(spec)
     else:
+        runs = (
+            f"simulated with seed {plan.seed}" if is_simulated else f"{booted.processes} processes in {started:.2f} s"
+        )
         print(
-            f"cluster {cluster!r} is up: {counted(spec.masters, 'master')}, {counted(spec.workers, 'worker')}, "
-            f"{booted.processes} processes in {started:.2f} s"
+            f"cluster {cluster!r} is up: {counted(spec.masters, 'master')}, {counted(spec.workers, 'worker')}, {runs}"
             + (f", all nodes Ready in {ready:.2f} s" if plan.wait else "")
         )
         print(f"kubectl: export KUBECONFIG={shlex.quote(str(where / KUBECONFIG))}")
@@ -91,6 +96,10 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
             print(f"timers: {', '.join(timers.as_words(spec.timers))}")
         if spec.without:
             print(f"without {', '.join(spec.without)}")
+    if is_simulated:
+        sys.stdout.flush()  # the note comes last, also in a log that has both streams
+        down, control = suggest(where, "down"), suggest(where, "time --help")
+        notice(f"A simulated cluster stores nothing: {down} ends it with all its objects. {control} controls its time.")
     if ui:
         from cluster._entrances.cli.ui import serve_page
 
@@ -113,7 +122,7 @@ def _print_added(spec: ClusterSpec) -> None:
 @click.option("--wipe", is_flag=True, help="Delete its files too, with all stored objects. Refused in a subfolder.")
 @command
 async def down_command(cluster: str, wipe: bool) -> int:
-    """Stop every process of the cluster. `up` starts it again with its data.
+    """Stop every process of the cluster. `up` starts it again with its data, unless it was simulated.
 
     The hub of a federation stops together with its members."""
     take_down(cluster, wipe)
@@ -135,7 +144,7 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     from cluster._library.doctor.blocked import check_blocked
     from cluster._library.doctor.starvation import check_starvation
 
-    async with Session(cluster) as session:
+    async with Session(cluster, time="looks") as session:
         status = dict(await current_status(session))
         await session.rpc()
         status["pod_network"], private = session.spec.pod_network, session.spec.addresses.private
@@ -161,6 +170,10 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
         print(f"\n{ways_in.table(ports)}")
     faults = "?" if hidden else len(by_fault(faults_in(status)))
     print(f"\n{_leader_clause(session.spec, status['leader'])}faults in force: {faults}")
+    if session.is_simulated:
+        from cluster._library.simulation.control import state_of
+
+        print(f"the cluster is simulated, and it is {state_of(status['simulation'])}")
     if private:
         print("pod network: private" + "; no apiserver says which ports are exposed" * (ports is None))
     if session.spec.federation is not None:

@@ -147,21 +147,25 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     runs.warn_of_ignored_fields(scenario)
     if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
         return _campaign(scenario, file, world, output, flags)
-    chosen = runs.world_for(scenario, world or ("proc" if flags["on"] else ""), "--world")
+    standing = runs.world_of(cluster_folder(flags["on"])) if flags["on"] else ""
+    chosen = runs.world_for(scenario, world or standing, "--world")
     seed = scenario.seed if flags["seed"] is None else flags["seed"]
-    if flags["on"] and chosen == "sim":
-        raise UsageError("a simulated run cannot use a running cluster", place="--cluster", remedy="--world proc")
+    if standing not in ("", chosen):
+        kind = "is simulated" if standing == "sim" else "has real processes"
+        raise UsageError(f"the cluster {flags['on']!r} {kind}", place="--world", remedy=f"--world {standing}")
     network = "" if flags["on"] else runs.pod_network_of_hunt(scenario, file, chosen)
     scenario, more = with_pod_network(scenario, network), (*flags["more"], *pod_network_options(network))
     scenario = runs.drawn(scenario, seed, chosen, running=bool(flags["on"]))
     if flags["on"]:
         running = runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
         check_pod_network_fits(scenario.shape.pod_network, running, scenario.place)
+        runs.check_within_reach(scenario, cluster_folder(flags["on"]))
     for name, option in (("keep", "--keep-failures"), ("jobs", "--jobs")):
         if flags[name] not in ("", "auto"):
             raise UsageError("is for a campaign, and this is one run", place=option, remedy="add --seeds N")
-    if flags["schedule"] and chosen != "sim":
-        raise UsageError("is for the simulator only", place="--schedule", remedy="--world sim")
+    if flags["schedule"] and (chosen != "sim" or standing):
+        remedy = "leave out --cluster" if standing == "sim" else "--world sim"
+        raise UsageError("is for the simulator only", place="--schedule", remedy=remedy)
     if programs_of(scenario.shape):  # before anything is written
         check_supported(scenario, chosen)
     if chosen == "proc":
@@ -205,7 +209,7 @@ def _takes_controls(flags: dict[str, Any]) -> bool:
 def _execute(
     printer: RunPrinter, on: str, scenario: Scenario, seed: int, environment: RunEnvironment, place: Path | None
 ) -> Run:
-    if environment.name == "sim":
+    if environment.name == "sim" and not on:
         return simulate(scenario, seed, environment=environment, on_progress=printer.line)
     assert place is not None
     return asyncio.run(_proc(scenario, seed, environment, place, on, printer))

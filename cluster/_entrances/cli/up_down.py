@@ -14,6 +14,7 @@ from cluster._library.lifecycle import boot
 from cluster._library.lifecycle.subfolders import refuse_from_below
 from cluster._library.lifecycle.whereabouts import others_than, reminder
 from cluster._library.notices import notice
+from cluster._library.simulation.files import is_simulated
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 
@@ -23,6 +24,7 @@ ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, a
 def take_down(cluster: str, wipe: bool) -> None:
     """Stops the nearest cluster of that name, and says which others still run."""
     where = folder(cluster)
+    wipe = wipe or is_simulated(where)
     if wipe:
         Layout.of(where).refuse_member("does not stop alone", "federation down")
         refuse_from_below(where, "down", "--wipe")

@@ -113,7 +113,7 @@ def strike_later(where: Path) -> None:
 
 
 async def _wait_and_strike(name: str) -> None:
-    async with Session(name, observer=True) as session:
+    async with Session(name, observer=True, time="follows") as session:
         while (played := load(session.folder)).outcome == "open" and (left := played.due - session.world.time()) > 0:
             await asyncio.sleep(min(left, 0.5))
             await session.world.call("ping")  # raises once the cluster is down

@@ -95,7 +95,7 @@ class Cluster:
 
     @classmethod
     def up(cls, name: str | None = None, directory: PathLike | None = None, **options: Any) -> Cluster:
-        """Starts a cluster of processes with the options of `capstan up`, and waits until its nodes are Ready.
+        """Starts a cluster with the options of `capstan up`, and waits until its nodes are Ready.
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
         return cls._started(ThreadLoop(), AsyncCluster.up(name, directory, **options))
@@ -209,6 +209,14 @@ class Cluster:
     why = _blocking(AsyncCluster.why)
     diagnose = _blocking(AsyncCluster.diagnose)
     sleep = _blocking(AsyncCluster.sleep)
+    time_state = _blocking(AsyncCluster.time_state)
+    stop_time = _blocking(AsyncCluster.stop_time)
+    run_time = _blocking(AsyncCluster.run_time)
+    step = _blocking(AsyncCluster.step)
+    go_back = _blocking(AsyncCluster.go_back)
+    redo = _blocking(AsyncCluster.redo)
+    compare = _blocking(AsyncCluster.compare)
+    as_scenario = _blocking(AsyncCluster.as_scenario)
     apply = _blocking(AsyncCluster.apply)
     get = _blocking(AsyncCluster.get)
     list = _blocking(AsyncCluster.list)

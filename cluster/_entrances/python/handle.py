@@ -6,6 +6,7 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
@@ -40,13 +41,39 @@ if TYPE_CHECKING:
     from cluster._library.lifecycle import boot
     from cluster._library.notebook.glance import Glance
     from cluster._library.objects import access
+    from cluster._library.simulation.control import TimeControl, TimeState
+    from cluster._library.simulation.outcomes import Comparison
     from cluster._survive.command.answer import Survival
     from cluster._survive.trials.executor import Step
     from cluster._world.sim import SimWorld
 
 T = TypeVar("T")
+_IN_REAL_TIME = (
+    *("time_state", "stop_time", "run_time", "step", "go_back", "redo", "compare", "as_scenario"),
+    *("run", "survive", "load_image"),
+)
+"""The first control the time, and the others have a connection of their own or need none."""
 
 
+def _in_cluster_time(cls: type[T]) -> type[T]:
+    """Puts each public coroutine of the class on its cluster's clock, which only matters for a simulated one."""
+
+    def wrapped(method: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
+        @wraps(method)
+        async def call(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+            __tracebackhide__ = True
+            with self._running.in_cluster_time():
+                return await method(self, *args, **kwargs)
+
+        return call
+
+    for name, method in list(vars(cls).items()):
+        if inspect.iscoroutinefunction(method) and not name.startswith("_") and name not in _IN_REAL_TIME:
+            setattr(cls, name, wrapped(method))
+    return cls
+
+
+@_in_cluster_time
 class AsyncFault:
     """A fault that is in force until `heal`, the end of its `async with` block, or the end of the cluster's block.
 
@@ -103,6 +130,7 @@ class AsyncFault:
         await self.heal()
 
 
+@_in_cluster_time
 class AsyncCluster:
     """A running cluster, made by `up`, `connect`, `restore` or `simulate` (docs/reference/python.md).
 
@@ -115,7 +143,7 @@ class AsyncCluster:
 
     @classmethod
     async def up(cls, name: str | None = None, directory: PathLike | None = None, **given: Any) -> Self:
-        """Starts a cluster of processes with the options of `capstan up`, and waits until its nodes are Ready.
+        """Starts a cluster with the options of `capstan up`, and waits until its nodes are Ready.
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
         from cluster._library.spec import options
@@ -257,6 +285,53 @@ class AsyncCluster:
 
     async def sleep(self, duration: float | str) -> None:
         await asyncio.sleep(waiting.seconds(duration, "sleep"))
+
+    # ── the time of a cluster that was started with world="sim" ──────────────────────────────────────────────
+
+    def _time_control(self) -> TimeControl:
+        from cluster._library.simulation.control import TimeControl
+
+        self._running.live  # noqa: B018  (UsageError if it is closed)
+        return TimeControl(self._running.session)
+
+    async def time_state(self) -> TimeState:
+        """Returns the time and the speed of a simulated cluster, and the digest of all that has happened in it."""
+        return await self._time_control().state()
+
+    async def stop_time(self) -> TimeState:
+        """Stops the time. From now on it passes only as far as a call needs it to, as in `sleep` and `wait`."""
+        return await self._time_control().stop()
+
+    async def run_time(self, speed: float | str | None = None) -> TimeState:
+        """Lets the time go on at so many times real time, from 0.001 on, or at "max". The default is as before."""
+        return await self._time_control().run(speed)
+
+    async def step(self, to: float | str = "message", *, kind: str = "", component: str = "") -> TimeState:
+        """Goes to the next "message" or "decision", or on by a duration, and stops there, as `capstan time step`."""
+        patterns = (text.replace(",", " ").split() for text in (kind, component))
+        return await self._time_control().step(to, *patterns)
+
+    async def go_back(self, by: float | str | None = None, *, to: float | str | None = None) -> TimeState:
+        """Goes back by a duration, to a value of `time()`, or else to before the latest fault or write, and stops.
+
+        Faults that were in force then are so again. They are no longer this object's, so `heal_all` ends them."""
+        state = await self._time_control().back(by, to)
+        await self._running.reconnect()
+        return state
+
+    async def redo(self) -> TimeState:
+        """Returns to the outcome that `go_back` has left, by repeating its inputs. A second call switches again."""
+        state = await self._time_control().redo()
+        await self._running.reconnect()
+        return state
+
+    async def compare(self) -> Comparison:
+        """Stops the time, and compares the present outcome with the one that `go_back` has left."""
+        return await self._time_control().compare()
+
+    async def as_scenario(self, name: str = "my-scenario") -> str:
+        """Returns the text of a scenario with the faults and writes so far, as `capstan time save` writes it."""
+        return await self._time_control().scenario(name)
 
     # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from collections import defaultdict
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
@@ -16,6 +17,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.config import OWN_KEY_SPACE
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.gym import moves
+from cluster._entrances.ui import cluster_time
 from cluster._entrances.ui.clients import Clients
 from cluster._entrances.ui.network import Fault
 from cluster._entrances.ui.picture import HIDDEN, Picture
@@ -31,6 +33,8 @@ from cluster._experiments.scenario.semantics import POD_ADDONS
 from cluster._kubernetes.api.federation import names
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.session import Session, hides_faults
+from cluster._library.simulation.client.clock import on_clock, sleep_in_real_time
+from cluster._library.simulation.control import TimeControl, state_of
 from cluster._world.proc.journal import journal_files, read_one
 from cluster._world.proc.journal_tail import JournalTail
 from cluster._world.proc.layout import Layout
@@ -41,6 +45,8 @@ from store.client.client import StoreClient
 TICK = 0.1
 """Seconds between two looks at the journals."""
 STATUS_TIMEOUT = 1.0
+_SHORTEST_COUNT = 0.5
+"""Messages a second are counted over at least so many of the cluster's seconds."""
 POLICIES = (
     *(names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY),
     *(names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY),
@@ -74,7 +80,9 @@ class Connection:
         self.clients = Clients(self.context, picture)
         more = (*HUB_KINDS, *POLICIES) if session.spec.federation else ()
         client = None if session.spec.only else self.context.api_client(rpc)
-        self.watches = Watches(client, picture, session.spec.timing, self.world.time, more)
+        self.watches = Watches(
+            client, picture, session.spec.timing, self.world.time, more, origin=self.world.time_origin
+        )
         sources = partial(self._sources, picture, self.context)
         self._requests = Requests(self.watches.cache, picture, self.world.layout.network, sources)
         self._picture: WorldPicture = picture
@@ -83,6 +91,9 @@ class Connection:
         self._tail = JournalTail()
         self._journals: list[Path] = []
         self._counting = False
+        self._asked_at = -math.inf
+        self.time: Mapping[str, Any] | None = None
+        """The time of a simulated cluster, as the page's controls show it."""
         self._leash = ""
         self._leader_found: dict[Picture, asyncio.Event] = defaultdict(asyncio.Event)
 
@@ -162,7 +173,7 @@ class Connection:
                 group.create_task(self._date_election(self._picture, self.world.layout))
         finally:
             self._tail.close()
-            with suppress(StatusError, UsageError, OSError):
+            with suppress(StatusError, UsageError, OSError), self.world.in_cluster_time():
                 await self.world.call("leash", end="")
                 if not self.in_gym:
                     await self.strikes.heal_each(list(self.strikes.active))
@@ -210,6 +221,8 @@ class Connection:
         picture.concealed = self.in_gym
         picture.engine = self.context.spec.engine
         cluster = {"name": self.session.name, "engine": picture.engine, "gym": picture.concealed}
+        if self.session.is_simulated:
+            cluster["simulated"] = True
         picture.describe(cluster, self.context.spec.added, only_added=bool(self.context.spec.only))
         picture.set_members(self.context.member_names if self.context.spec.federation else None)
         picture.faults(now, faults)
@@ -246,21 +259,35 @@ class Connection:
             await self._follow_members(group)
 
     async def _follow_journals(self) -> None:
-        while True:
-            now = self.world.time()
-            self._picture.records(now, self._tail.read())
-            self._picture.put("clients", bool(self.clients.wanted))
-            self._publish(now)
-            await asyncio.sleep(TICK)
+        """The picture is renewed in real time, whatever the speed of a simulated cluster."""
+        with on_clock(None):
+            while True:
+                now = await self._read_time()
+                self._picture.records(now, self._tail.read())
+                self._picture.put("clients", bool(self.clients.wanted))
+                self._publish(now)
+                await asyncio.sleep(TICK)
+
+    async def _read_time(self) -> float:
+        if not self.session.is_simulated:
+            return self.world.time()
+        facts = await TimeControl(self.session).facts()
+        self.time = cluster_time.shown(state_of(facts), has_other=facts["other"] is not None)
+        return float(facts["now"])
 
     async def _each_second(self) -> None:
+        """A question is an input of a simulated cluster, so one that stands still is not asked again. One that is
+        stepped is asked at once."""
+        began = self.world.time()
         while True:
-            began = self.world.time()
-            await asyncio.sleep(1.0)
-            await self._ask_members()
-            self._tail.follow(self._journals)
-            self._picture.records(self.world.time(), self._tail.read())
-            self._picture.count_traffic(self.world.time() - began)
+            await sleep_in_real_time(TICK if self.time and self.time["stopped"] else 1.0)
+            if self.world.time() > self._asked_at:
+                await self._ask_members()
+                self._tail.follow(self._journals)
+                self._picture.records(self.world.time(), self._tail.read())
+            if (seconds := self.world.time() - began) >= _SHORTEST_COUNT:
+                self._picture.count_traffic(seconds)
+                began += seconds
             self.show_round()
 
     async def _expire(self) -> None:
@@ -269,6 +296,7 @@ class Connection:
             await self.strikes.expire()
 
     async def _ask_members(self) -> None:
+        self._asked_at = self.world.time()
         known = [context for context in self.context.clusters() if context.cluster in (HUB, *self._picture.parts)]
         await asyncio.gather(*(self._ask_store(context, self._picture.of(context.cluster)) for context in known))
 

@@ -84,6 +84,17 @@ class History:
             if key.startswith("event/") and value and value["type"] in _MARKED and "past" not in value:
                 self.marks.append((now, value["type"]))
 
+    def go_back(self, time: float) -> None:
+        """Forgets what came at this time and later. `current` stays, so the next changes apply to it."""
+        while self._segments and self._segments[-1].since >= time:
+            self._segments.pop()
+        if self._segments:
+            last = self._segments[-1]
+            last.changes = [change for change in last.changes if change[0] < time]
+        self._segments.append(_Segment(time, dict(self.current), ENTRY_BYTES * len(self.current)))
+        self.marks = deque((mark for mark in self.marks if mark[0] < time), maxlen=MAX_MARKS)
+        self.until = time
+
     def at(self, time: float) -> State:
         """The oldest state for a time before it."""
         if not self._segments:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from typing import Any
 
@@ -32,10 +34,12 @@ from cluster._library.connection.component_logs import ComponentLog
 from cluster._library.connection.session import Session, folder
 from cluster._library.messages.gym_rules import refuse_bodies_in_gym
 from cluster._library.objects.pods import container_of, kubelet_of
+from cluster._library.simulation.control import TimeControl
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
 
-RETRY = 1.0
+RETRY, QUICK_RETRY = 1.0, 0.1
+"""Seconds between two attempts to connect. A simulated cluster ends every connection when it goes back."""
 LOG_LINES, LOG_BYTES, LOG_TIMEOUT = 300, 200_000, 5.0
 
 
@@ -53,6 +57,9 @@ class Live:
         self._connection: Connection | None = None
         self._task: asyncio.Task[None] | None = None
         self._closing = False
+        self._timeline: tuple[float, object] | None = None
+        """Of a simulated cluster: when it was started, and the outcome that it has left behind."""
+        self.shown_time: bytes | None = None
         self._links: dict[MessageFilter, LinkMessages] = {}
         self._logs: dict[str, tuple[ComponentLog, deque[str]]] = {}
 
@@ -75,7 +82,8 @@ class Live:
                     words = ("federation", "up") if self.layout.members() else ("up",)
                     remedy = f"start it with `{clicks.command_line(self.name, *words)}`"
                     raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
-                async with Session.at(self.layout.root, observer=True) as session:
+                async with Session.at(self.layout.root, observer=True, time="follows") as session:
+                    await self._follow_timeline(session)
                     rpc = await session.rpc()
                     self._connection = Connection(session, rpc, self.picture, self._publish, self.draft_changed)
                     await self._connection.run()
@@ -91,10 +99,25 @@ class Live:
                     self._links.popitem()[1].close()
             if self._closing:  # an error has taken the cancellation's place
                 return
-            await asyncio.sleep(RETRY)
+            await asyncio.sleep(QUICK_RETRY if self._timeline and self.layout.is_up() else RETRY)
+
+    async def _follow_timeline(self, session: Session) -> None:
+        """Forgets what a simulated cluster has gone back from, and all if the clock is now another cluster's."""
+        facts = await TimeControl(session).facts() if session.is_simulated else None
+        self.shown_time = self.shown_time if facts else None
+        before, self._timeline = self._timeline, (facts["started"], facts["other"]) if facts else None
+        if before == self._timeline:
+            return
+        is_same_cluster = facts is not None and before is not None and before[0] == facts["started"]
+        since = facts["other"]["since"] if facts and is_same_cluster else -math.inf
+        self.picture.forget_events(since)
+        self._logs.clear()
+        self.draft.clicks = [click for click in self.draft.clicks if click.time < since]
+        self.draft_changed()
+        self.history.go_back(max(0.0, since) if facts else 0.0)
 
     def _blind(self, why: str) -> None:
-        now, picture = time.time(), self.picture
+        now, picture = self.history.until if self._timeline else time.time(), self.picture
         picture.lose_sight(now, healed=OWN)
         picture.put("problem", why)
         self._publish(now)
@@ -102,6 +125,10 @@ class Live:
     def _publish(self, now: float) -> None:
         if changes := self.picture.take_changes():
             self.history.add(now, changes)
+            self._notify()
+        shown = encode(self._connection.time) if self._connection and self._connection.time else None
+        if shown is not None and shown != self.shown_time:
+            self.shown_time, self.history.until = shown, max(now, self.history.until)
             self._notify()
 
     def draft_changed(self) -> None:
@@ -117,6 +144,10 @@ class Live:
         if self._connection is None:
             raise UsageError(self.picture.values.get("problem") or f"no page shows cluster {self.name}")
         return self._connection
+
+    def in_cluster_time(self, *, drives: bool = True) -> AbstractContextManager[None]:
+        """A click is such a block, for which a stopped cluster moves."""
+        return self._connection.world.in_cluster_time(drives=drives) if self._connection else nullcontext()
 
     async def click(self, entry: Mapping[str, Any], file: str = "") -> dict[str, str]:
         """Carry it out, and add it to the draft. `file`: as for `command_of`."""

@@ -11,7 +11,6 @@ from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.meta import (
     condition,
     controller_of,
-    deep_copy,
     deleting,
     labels_of,
     name_of,
@@ -20,6 +19,7 @@ from cluster._kubernetes.api.meta import (
     uid_of,
 )
 from cluster._kubernetes.api.placeholders import marked_status, placeholder_images
+from cluster._library.objects.as_manifest import as_manifest
 
 Object = Mapping[str, Any]
 SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
@@ -122,7 +122,7 @@ def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
 def manifests(objects: Iterable[Object]) -> list[dict[str, Any]]:
     """Those that users have made, without what this cluster has given them."""
     return [
-        _manifest(obj)
+        as_manifest(obj)
         for obj in objects
         if not (owners_of(obj) or deleting(obj) or (obj["kind"], name_of(obj)) in BUILT_IN)
         and (namespace_of(obj) or name_of(obj)) not in SYSTEM
@@ -148,26 +148,3 @@ def _is_of_federation(obj: Object) -> bool:
     """Returns whether the controllers of a federation have made it: a copy, an import, or a namespace for Works."""
     labels, namespace = labels_of(obj), namespace_of(obj) or name_of(obj)
     return "karmada.io/managed" in labels or names.IMPORTED_SERVICE in labels or namespace.startswith("karmada-")
-
-
-def _manifest(obj: Object) -> dict[str, Any]:
-    found: dict[str, Any] = deep_copy({key: value for key, value in obj.items() if key != "status"})
-    found["metadata"] = {k: v for k, v in found["metadata"].items() if k in ("name", "namespace", "labels")}
-    if labels := found["metadata"].get("labels"):  # a policy's claim names its uid, which is another in a new hub
-        found["metadata"]["labels"] = {k: v for k, v in labels.items() if not k.endswith("karmada.io/permanent-id")}
-    spec = found.get("spec", {})
-    if obj["kind"] == "Service" and spec.get("clusterIP") != "None":
-        spec.pop("clusterIP", None)
-        spec.pop("clusterIPs", None)
-    elif obj["kind"] == "PersistentVolumeClaim":
-        spec.pop("volumeName", None)
-    elif obj["kind"] == "Job" and not spec.get("manualSelector"):
-        spec.pop("selector", None)
-        for meta in (found["metadata"], spec["template"].get("metadata", {})):
-            meta["labels"] = {k: v for k, v in meta.get("labels", {}).items() if not k.endswith("controller-uid")}
-    elif obj["kind"] == "Pod":
-        containers = (*spec["containers"], *spec.get("initContainers", ()))
-        for part, key in ((spec, "volumes"), *((container, "volumeMounts") for container in containers)):
-            if own := [item for item in part.pop(key, ()) if not item["name"].startswith("kube-api-access")]:
-                part[key] = own
-    return found

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import asdict, dataclass, field
 from itertools import count
 from pathlib import Path
@@ -19,6 +19,7 @@ from cluster._entrances.gym import moves
 from cluster._entrances.gym.catalogue import PARTS
 from cluster._entrances.gym.catalogue import catalogue as gym_catalogue
 from cluster._entrances.gym.round import Answer
+from cluster._entrances.ui import cluster_time
 from cluster._entrances.ui.clicks import apply_entry
 from cluster._entrances.ui.history import State, embedded, encode
 from cluster._entrances.ui.live import Live
@@ -28,7 +29,8 @@ from cluster._entrances.ui.survival import fault_choices
 from cluster._entrances.ui.why import chain_in_cluster, chain_in_run
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
-from cluster._library.connection.session import SPEC, folder
+from cluster._library.connection.session import SPEC, Session, folder
+from cluster._library.simulation.control import TimeControl
 from cluster._survive.sources.running_cluster import refuse_gym
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
@@ -83,7 +85,7 @@ class Operations:
             "messages": self._messages,
             "why": self._why,
             "manifest": self._manifest,
-            "log": lambda body: self.live(body.cluster).log(body.id, body.name, body.member),
+            "log": self._log,
         }
         self.changing: dict[str, Operation] = {
             "strike": self._strike,
@@ -97,6 +99,7 @@ class Operations:
             "save": self._save,
             "run": self._run,
             "survive": self._survive,
+            "time": self._control_time,
             "stop": lambda body: self.runs.stop(lambda job: job.id == body.id),
         }
 
@@ -122,7 +125,14 @@ class Operations:
     def state(self, live: Live) -> State:
         """All that a page is sent without asking."""
         runs = {f"run/{id}": encode(job.shown()) for id, job in self.runs.jobs.items()}
-        return {**live.history.current, **runs, "span": encode(live.history.span()), "draft": live.shown_draft()}
+        time = {"time": live.shown_time} if live.shown_time else {}
+        return {
+            **live.history.current,
+            **runs,
+            **time,
+            "span": encode(live.history.span()),
+            "draft": live.shown_draft(),
+        }
 
     async def rest(self) -> None:
         """No page is open: undo what pages have broken, and leave the clusters alone."""
@@ -180,7 +190,8 @@ class Operations:
         if body.member not in ("", HUB) and "heal" not in entry:
             entry = {**entry, "cluster": body.member}
         if not body.run:
-            return await self.live(body.cluster).click(entry, file)
+            with (live := self.live(body.cluster)).in_cluster_time():
+                return await live.click(entry, file)
         job = await self.runs.branch(body.run, body.time, entry)
         return {"text": f"another future from {body.time:.2f} s on", "command": job.command, "run": job.id}
 
@@ -189,7 +200,21 @@ class Operations:
         for job in self.runs.jobs.values():
             if job.on == live.name and not body.id:
                 job.stop()
-        return await live.heal(body.id)
+        with live.in_cluster_time():
+            return await live.heal(body.id)
+
+    async def _log(self, body: Body) -> dict[str, str]:
+        live = self.live(body.cluster)
+        with live.in_cluster_time(drives=False) if body.id.startswith("Pod/") else nullcontext():
+            return await live.log(body.id, body.name, body.member)
+
+    async def _control_time(self, body: Body) -> dict[str, str]:
+        """`id` is the verb, and `text` its argument. `name` is that of a scenario that is to be saved."""
+        async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
+            if body.id != "save":
+                return await cluster_time.carry_out(session, body.id, body.text)
+            path = _write_new(body.name, await TimeControl(session).scenario(_checked_name(body.name)))
+        return {"text": f"saved as {path}", "command": command_line("run", path)}
 
     async def _switch_clients(self, body: Body) -> None:
         self.live(body.cluster).connection.clients.switch(body.on)
@@ -236,8 +261,7 @@ class Operations:
         live.draft_changed()
 
     def _draft(self, body: Body) -> str:
-        if not re.fullmatch(r"[a-z0-9]+(-[a-z0-9]+)*", body.name) or len(body.name) > 60:
-            raise UsageError("not a scenario's name", place="name", remedy="up to 60 small letters, digits and -")
+        _checked_name(body.name)
         draft = self.live(body.cluster).draft
         if not draft.clicks:
             raise UsageError("the scenario is empty", remedy="break something first")
@@ -269,6 +293,12 @@ class Operations:
             raise UsageError("a fault is in force, which would spoil the answer", remedy="press Heal all first")
         job = await self.runs.survive(live.name, body.faults, connection.world.time())
         return {"text": "started survive", "command": job.command, "run": job.id}
+
+
+def _checked_name(name: str) -> str:
+    if not re.fullmatch(r"[a-z0-9]+(-[a-z0-9]+)*", name) or len(name) > 60:
+        raise UsageError("not a scenario's name", place="name", remedy="up to 60 small letters, digits and -")
+    return name
 
 
 def _write_new(name: str, text: str) -> Path:

@@ -58,7 +58,8 @@ class Picture:
         self._sides: list[Side] = []
         self._messages: Counter[tuple[str, str, str]] = Counter()
         self._events = Counter[int]()
-        self._elected = ("", 0)
+        self._elected: deque[tuple[str, int]] = deque(maxlen=KEPT_EVENTS)
+        """The leaders and terms that have had their event."""
         self.outdated = True
         self._application = Application(self._show_object)
         self._commits: deque[tuple[float, int]] = deque([(0.0, 0)])
@@ -116,6 +117,14 @@ class Picture:
         for key in [key for key in self.values if not key.startswith(("event/", "problem", "links"))]:
             self.put(key, None)
 
+    def forget_events(self, since: float) -> None:
+        """Removes the events of a time that the cluster has gone back from."""
+        for key in [key for key, event in self.values.items() if key.startswith("event/") and event["time"] >= since]:
+            self.put(key, None)
+        texts = {event["text"] for key, event in self.values.items() if key.startswith("event/")}
+        elected = [each for each in self._elected if _leads(*each) in texts]
+        self._elected = deque(elected, maxlen=KEPT_EVENTS)
+
     def host(self, now: float, name: str, machine: str, state: str, program: str = "") -> None:
         """Records a host as running, paused or down. `program` names the program of Kubernetes' own that the host
         runs."""
@@ -149,8 +158,8 @@ class Picture:
             self._commits.append((now, member["commit"]))
         while len(self._commits) > 1 and self._commits[1][0] <= now - _LAG_SECONDS:
             self._commits.popleft()
-        if member["role"] == "leader" and not led and self._elected != (name, member["term"]):
-            self._elected = name, member["term"]
+        if member["role"] == "leader" and not led and (name, member["term"]) not in list(self._elected)[-1:]:
+            self._elected.append((name, member["term"]))
             self.event(now, "election", _leads(name, member["term"]), machine)
         elif led and member["role"] not in ("leader", "silent"):
             self.event(now, "election", f"{name} no longer leads", machine)

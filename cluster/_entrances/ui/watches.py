@@ -31,7 +31,11 @@ class Watches:
         now: Callable[[], float],
         _more: Sequence[str] = (),
         _take: Callable[..., None] | None = None,
+        *,
+        origin: float = 0.0,
     ) -> None:
+        """`origin` is the wall time at which `now` was 0."""
+        self._origin = origin
         self.cache = Cache()
         self._take = _take or picture.api_object
         self._client = client
@@ -53,7 +57,7 @@ class Watches:
         time = self._last_change = self._now()
         obj = new or old or {}
         if kind == "Event" and not self._informers[kind].has_synced:
-            time = parse_time(obj.get("lastTimestamp") or obj["metadata"]["creationTimestamp"])
+            time = parse_time(obj.get("lastTimestamp") or obj["metadata"]["creationTimestamp"]) - self._origin
             if time <= self._shown:
                 return
         self._take(time, kind, obj, gone=new is None)

@@ -14,6 +14,7 @@ from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.subjects import as_typed
 from cluster._library.connection.session import folder
 from cluster._library.explanation.why import evidence_in_folder, evidence_in_run
+from cluster._library.simulation.files import is_simulated
 
 
 def chain_in_cluster(name: str, subject: str, at: float | None) -> Chain:
@@ -22,7 +23,8 @@ def chain_in_cluster(name: str, subject: str, at: float | None) -> Chain:
     answer = Explainer(evidence).explain(subject, at)
     words = ["why", as_typed(answer.subject)]
     if at is not None and 0 <= at < evidence.now:
-        words += ["--at", datetime.fromtimestamp(at, UTC).isoformat(timespec="milliseconds")]
+        moment = datetime.fromtimestamp(at, UTC).isoformat(timespec="milliseconds")
+        words += ["--at", f"{at:.3f}s" if is_simulated(folder(name)) else moment]
     return chain_of(answer) | {"command": clicks.command_line(name, *words)}
 
 

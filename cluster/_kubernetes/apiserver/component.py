@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 from ipaddress import IPv4Network
 from typing import TYPE_CHECKING, Any
@@ -27,7 +27,7 @@ from cluster._kubernetes.apiserver.bootstrap import bootstrap
 from cluster._kubernetes.apiserver.bus import BusHandlers, http_verb
 from cluster._kubernetes.apiserver.call import Call, VerbHandler
 from cluster._kubernetes.apiserver.capacity import Capacity
-from cluster._kubernetes.apiserver.config import Config, HttpsConfig
+from cluster._kubernetes.apiserver.config import HTTP_OVER_BUS, Config, HttpsConfig
 from cluster._kubernetes.apiserver.endpoint_reconciler import EndpointReconciler
 from cluster._kubernetes.apiserver.offload import Offload
 from cluster._kubernetes.apiserver.outbound.messages import Send, send_nowhere
@@ -57,7 +57,7 @@ from cluster._world.decisions.overload import QUOTA, STORE_FULL, STORE_HAS_ROOM
 from cluster._world.decisions.values import Decision, record
 from cluster._world.host import Host
 from cluster._world.proc.platform import IS_LINUX
-from cluster._world.rpc import Rpc
+from cluster._world.rpc import Request, Rpc, Sender
 from store.client.client import StoreClient
 from store.engines import engine
 
@@ -144,6 +144,7 @@ class Apiserver:
         )
         self.all_kinds = AllKinds(self.cache, self.broadcaster, self.cacher, self.verbs, self.custom_kinds.kind)
         self.aggregator = Aggregator(self)
+        self._http_over_bus: Callable[[Request, Sender], Awaitable[None]] | None = None
 
     def _set_up_rbac(self, storage: ObjectStorage) -> None:
         # Imports what signs and verifies tokens, which an apiserver without RBAC does not need.
@@ -166,6 +167,8 @@ class Apiserver:
         BusHandlers(self).register()
         self._reencryption.register(self.rpc, self.wait_until_ready)
         self.rpc.serve("encryption.unreadable", partial(report_unreadable, self.cache))
+        if self.config.https is None:
+            self.rpc.serve_stream(HTTP_OVER_BUS, self._serve_http_over_bus)
         async with asyncio.TaskGroup() as group:
             background = (
                 self.cacher.run(self.config.prefer),
@@ -211,6 +214,13 @@ class Apiserver:
 
         with self.offload.thread():
             await serve_https(self, config)
+
+    async def _serve_http_over_bus(self, request: Request, sender: Sender) -> None:
+        if self._http_over_bus is None:
+            from cluster._kubernetes.apiserver.rest.over_bus import HttpOverBus  # few simulations ever get a request
+
+            self._http_over_bus = HttpOverBus(self).serve
+        await self._http_over_bus(request, sender)
 
     async def wait_until_ready(self) -> None:
         await self.pipeline.ready.wait()

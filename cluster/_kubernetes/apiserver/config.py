@@ -14,6 +14,9 @@ from cluster._kubernetes.apiserver.storage.encryption import EncryptionConfig
 from cluster._kubernetes.apiserver.storage.watch_cache import WINDOW_BYTES
 from cluster._world.host import Address
 
+HTTP_OVER_BUS, HTTP_INPUT = "http.request", "http.input"
+"""The kinds of messages by which an apiserver without sockets gets requests of HTTP (`rest/over_bus.py`)."""
+
 
 @dataclass(frozen=True, slots=True)
 class HttpsConfig:

@@ -9,6 +9,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
 from cluster._kubernetes.topology import store_machines
+from cluster._library.simulation.noting import note_change
 
 if TYPE_CHECKING:
     from store.client.admin import AdminClient, Membership
@@ -96,10 +97,13 @@ async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[
     if not re.fullmatch(r"worker-(0|[1-9][0-9]*)", machine):
         raise UsageError(f"{machine!r} is not a worker's name", place="node add", remedy="such as worker-3")
     context.spec.addresses.machine_ip(machine)  # UsageError for a number that has no address
-    return machine, await membership.add_workers(context, [machine])
+    since, hosts = context.world.time(), await membership.add_workers(context, [machine])
+    note_change(context.world, since, f"add {machine}", {"join": None})
+    return machine, hosts
 
 
 async def remove_worker(context: RunContext, machine: str) -> None:
     if machine not in (await context.shape()).hosts or not machine.startswith("worker-"):
         raise UsageError(f"there is no worker {machine!r}", place="node remove")
+    note_change(context.world, context.world.time(), f"remove {machine}", {"leave": machine})
     await membership.remove_worker(context, machine)

@@ -16,8 +16,9 @@ from cluster._experiments.execution.standing import StandingContext
 from cluster._experiments.scenario.model import ClusterShape
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import Placement, placements, store_machines, workers
-from cluster._library.connection.session import Session, load_spec, save_spec, unique
+from cluster._library.connection.session import SPEC, Session, load_spec, save_spec
 from cluster._library.injection.fault_list import beside_hosts
+from cluster._library.simulation.noting import note_spec
 from cluster._world.host import Address
 from cluster._world.member_world import MemberWorld
 from cluster._world.rpc import Rpc
@@ -59,7 +60,8 @@ class LiveContext(StandingContext):
     def __init__(self, session: Session, seed: int = 0) -> None:
         from cluster._library.lifecycle.boot import worker_folders
 
-        paths = worker_folders(session.folder, session.world)
+        # A simulator in another process is as far out of an action's reach as processes are.
+        paths = None if session.is_simulated else worker_folders(session.folder, session.world)
         super().__init__(session.world, session.spec, seed, RunEnvironment("proc", session.spec, paths))
         self.session = session
         self._saved = session.spec
@@ -69,7 +71,7 @@ class LiveContext(StandingContext):
     async def connect(self, name: Address, machine: str) -> Rpc:
         if name == OBSERVER:
             return await self.session.rpc()
-        return await super().connect(self._names.setdefault(name, unique(name)), machine)
+        return await super().connect(self._names.setdefault(name, self.session.world.unique(name)), machine)
 
     async def client(self) -> Client:
         return await self.session.client()
@@ -113,6 +115,7 @@ class LiveContext(StandingContext):
             fcntl.flock(lock, fcntl.LOCK_EX)
             self._adopt(change(load_spec(where)))
             save_spec(where, self.spec)
+            note_spec(self.world, where / SPEC)
             if set(workers(self.spec)) - set(workers(before)):
                 make_identities(where, self.spec)
         finally:
@@ -139,7 +142,7 @@ class LiveContext(StandingContext):
 
         world = self.session.world
         hosts = await world.host_statuses()
-        for placed in placements(self.spec, folders(self.session.folder, world)):
+        for placed in placements(self.spec, self.environment.folders and folders(self.session.folder, world)):
             if placed.component in ("store", "apiserver") and placed.name in hosts:
                 config = dict(placed.spec.config)
                 await world.call("configure", name=placed.name, target=placed.spec.target, config=config)

@@ -9,7 +9,7 @@ import asyncio
 import os
 import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext, suppress
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self
@@ -82,11 +82,28 @@ class RunningCluster:
     @classmethod
     async def connect(cls, name: str, directory: PathLike) -> Self:
         start = Path.cwd() / directory
-        cluster = cls(LiveContext(await Session.at(nearest(name, start), observer=True).__aenter__()))
+        cluster = cls(await _connected(nearest(name, start)))
         cluster._found_from = start
-        with suppress(UsageError):  # no apiserver runs, but faults can still be injected
-            await cluster.prepare_client()
+        await cluster._try_client()
         return cluster
+
+    async def _try_client(self) -> None:
+        with suppress(UsageError), self.in_cluster_time():  # no apiserver runs, but faults can still be injected
+            await self.prepare_client()
+
+    async def reconnect(self) -> None:
+        """Goes on with a simulated cluster that has gone back. Its faults are the cluster's now."""
+        earlier, self.faults = self.session, []
+        self.context = await _connected(earlier.folder)
+        self.context.custody = SharedCustody(self.context.world)
+        vars(self).pop("injector", None)
+        await earlier.__aexit__(None, None, None)
+        if self.spec.masters == 1:  # else it would ask the members, and so add to what was just repeated
+            await self._try_client()
+
+    def in_cluster_time(self) -> AbstractContextManager[None]:
+        """Each call of the Python API is such a block, for which a stopped cluster moves."""
+        return self.session.world.in_cluster_time() if isinstance(self.context, LiveContext) else nullcontext()
 
     @classmethod
     async def simulated(cls, world: SimWorld, spec: ClusterSpec) -> Self:
@@ -182,13 +199,15 @@ class RunningCluster:
         if self._closed:
             raise UsageError("the cluster was closed", remedy="use it inside of its `with` block", status=1)
         if self.was_stopped():
-            raise UsageError("the cluster was stopped from outside", remedy="once it is up, connect anew", status=1)
+            what = "stopped or set back" if self.session.is_simulated else "stopped"
+            raise UsageError(f"the cluster was {what} from outside", remedy="once it is up, connect anew", status=1)
         return self.context
 
     @property
     def session(self) -> Session:
         if not isinstance(self.context, LiveContext):
-            raise UsageError("a simulated cluster has no files and no address", remedy="start one with `up`")
+            remedy = 'start one with `up`; with world="sim" that is simulated too, and its time can be controlled'
+            raise UsageError("a simulated cluster has no files and no address", remedy=remedy)
         return self.context.session
 
     @property
@@ -243,6 +262,25 @@ class RunningCluster:
         from cluster._library.injection.strike import strike
 
         return await strike(self.live, scenario, seed, on_fault)
+
+
+async def _connected(where: Path) -> LiveContext:
+    return LiveContext(await Session.at(where, observer=True, time="real").__aenter__())
+
+
+async def run_until(session: Session, condition: str, within: float) -> None:
+    """Stops a simulated cluster, and moves it until a condition holds. Raises UsageError with what was seen instead."""
+    from cluster._experiments.execution.injector import Injector
+    from cluster._library.connection.waiting import wait_for
+
+    injector = Injector(LiveContext(session))
+    await injector.read({"await": condition}, "until")  # a mistake must not stop the cluster
+    await session.world.call("stop")
+    try:
+        with session.world.in_cluster_time():
+            await wait_for(injector, condition, within)
+    except AssertionError as error:
+        raise UsageError(str(error), status=1) from None
 
 
 @asynccontextmanager

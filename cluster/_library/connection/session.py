@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
 import shlex
 from collections.abc import Mapping
 from contextlib import AsyncExitStack, suppress
 from dataclasses import asdict
 from enum import IntEnum
-from itertools import count
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
@@ -25,6 +23,8 @@ from cluster._base.state_folder import STATE as STATE
 from cluster._base.state_search import find_cluster, visible_clusters
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import apiservers, etcd_of, members
+from cluster._library.notices import notice
+from cluster._library.simulation.files import is_simulated
 from cluster._world.faults import Link
 from cluster._world.proc.layout import Layout
 from cluster._world.rpc import Rpc
@@ -43,12 +43,20 @@ STORE_TIMEOUT = 0.3
 """Timeout, in seconds, of a request for a store member's leader."""
 
 
-_joined = count()
+TimeUse = Literal["drives", "follows", "looks", "real"]
+"""What the timers of a session's block do while a simulated cluster is stopped: they move it, wait for it, or run out
+without it. All three are on the cluster's clock while it runs, and `real` ones never are."""
 
 
-def unique(name: str) -> str:
-    """Returns a host name that no other client of the bus has: several may use one cluster at a time."""
-    return f"{name}-{os.getpid()}-{next(_joined)}"
+async def connect_world(where: Path) -> ProcWorld:
+    """Returns the world of the cluster that is up in a folder. Raises UsageError if there is none."""
+    if is_simulated(where):
+        from cluster._library.simulation.client.world import SimulatedWorld
+
+        return await SimulatedWorld.connect(where)
+    from cluster._world.proc.world import ProcWorld
+
+    return await ProcWorld.connect(where)
 
 
 def suggest(where: Path, words: str) -> str:
@@ -169,12 +177,17 @@ class Session:
 
     A session with `observer` injects faults or watches them, so no fault applies to its own requests."""
 
-    def __init__(self, name: str, directory: Path | None = None, *, observer: bool = False) -> None:
+    def __init__(
+        self, name: str, directory: Path | None = None, *, observer: bool = False, time: TimeUse = "drives"
+    ) -> None:
         self.name = name
+        self._time = time
+        self._is_command = directory is None
         self._observer = observer
         self._joining = asyncio.Lock()
         self.folder = folder(name, directory)
         self.spec = load_spec(self.folder)
+        self.is_simulated = is_simulated(self.folder)
         self._stack = AsyncExitStack()
         self._world: ProcWorld | None = None
         self._rpc: Rpc | None = None
@@ -182,22 +195,38 @@ class Session:
         self._store: Store | None = None
 
     @classmethod
-    def at(cls, where: Path, *, observer: bool = False) -> Session:
-        return cls(where.name, where.parent.parent, observer=observer)
+    def at(cls, where: Path, *, observer: bool = False, time: TimeUse = "drives") -> Session:
+        return cls(where.name, where.parent.parent, observer=observer, time=time)
 
     async def __aenter__(self) -> Session:
         from cluster._world.proc.launch import is_running
-        from cluster._world.proc.world import ProcWorld
 
         try:
-            self._world = await ProcWorld.connect(self.folder)
+            self._world = await connect_world(self.folder)
         except UsageError:
             if is_running(Layout.of(self.folder)):
                 raise
-            remedy = f"start it with {suggest(self.folder, 'up')}"
+            remedy = f"start it with {suggest(self.folder, 'up --world sim' if self.is_simulated else 'up')}"
             raise UsageError("no cluster is up here", place=str(self.folder), remedy=remedy, status=1) from None
         self._stack.push_async_callback(self._world.close)
+        if self._time != "real" and self.is_simulated:
+            self._enter_cluster_time()
         return self
+
+    def _enter_cluster_time(self) -> None:
+        from cluster._library.simulation.client.world import SimulatedWorld
+
+        world = self.world
+        assert isinstance(world, SimulatedWorld)
+        world.link.only_looks = self._time == "looks"
+        self._stack.enter_context(world.in_cluster_time(drives=self._time == "drives"))
+
+        def say_if_stopped(began: float) -> None:
+            if words := world.describe_stop(began):
+                notice(f"note: {words}; {suggest(self.folder, 'time run')} lets it go on")
+
+        if self._is_command and self._time != "follows":
+            self._stack.callback(say_if_stopped, world.time())
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -214,7 +243,7 @@ class Session:
         async with self._joining:
             if self._rpc is None:
                 name, machine = ("observer", "observer") if self._observer else ("cli", CLIENT_MACHINE)
-                host = await self.world.join(unique(name), machine)
+                host = await self.world.join(self.world.unique(name), machine)
                 self._rpc = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
         return self._rpc
 

@@ -31,6 +31,7 @@ from cluster._library.doctor.runtime import check_namespaces, check_runtime
 from cluster._library.doctor.shared_folders import check_images, check_state_folder
 from cluster._library.doctor.starvation import check_starvation
 from cluster._library.injection.fault_list import current_status
+from cluster._library.simulation.files import is_simulated
 from cluster._library.storage.disks import take_census
 from cluster._world.proc.launch import end_orphans, is_running
 from cluster._world.proc.layout import Layout
@@ -46,7 +47,17 @@ def exists(layout: Layout) -> bool:
 
 async def examine(layout: Layout) -> list[Finding]:
     """Errors first. Without a cluster: whether the machine can run one."""
-    return await _examine(layout, is_member=False)
+    return await (_examine_simulated(layout) if is_simulated(layout.root) else _examine(layout, is_member=False))
+
+
+async def _examine_simulated(layout: Layout) -> list[Finding]:
+    """A simulated cluster has no disks to read and needs nothing of the machine."""
+    if not layout.is_up():
+        text, remedy = "the simulated cluster has ended, and it stores nothing", suggest(layout.root, "up --world sim")
+        return [Finding("warning", "processes", text, remedy)]
+    found = list(check_keys(layout.root, load_spec(layout.root)))
+    await _examine_running(layout.root, found, ())
+    return sorted(found, key=lambda finding: finding.level)
 
 
 async def _examine(layout: Layout, *, is_member: bool) -> list[Finding]:
@@ -121,10 +132,11 @@ async def _examine_running(where: Path, found: list[Finding], lost: Collection[s
         status = await current_status(session)
         others = {**status, "hosts": {name: host for name, host in status["hosts"].items() if name not in lost}}
         found += [*running.check_failures(session.folder, others), *running.check_faults(session.folder, status)]
-        found += check_ports(session.spec, [name for name, host in status["hosts"].items() if host["pid"]])
-        found += check_starvation(session.folder, status)
-        found += check_interception(await why_not_enforced(where))
-        found += check_blocked(await blocked_ports(Layout.of(where)))
+        if not session.is_simulated:
+            found += check_ports(session.spec, [name for name, host in status["hosts"].items() if host["pid"]])
+            found += check_starvation(session.folder, status)
+            found += check_interception(await why_not_enforced(where))
+            found += check_blocked(await blocked_ports(Layout.of(where)))
         if "store" not in known:
             found += await running.check_store(session, status)
         if "secrets" not in known:

@@ -44,7 +44,7 @@ def answering(status: Status, names: Sequence[str]) -> list[str]:
 
 def check_failures(where: Path, status: Status) -> Iterator[Finding]:
     """What no command has caused."""
-    if is_stopped(status["fork_server"]):
+    if "fork_server" in status and is_stopped(status["fork_server"]):
         yield Finding.of("processes", stopped_error("fork server", status["fork_server"]))
     for name, host in status["hosts"].items():
         if host["state"].startswith(("exit", "signal")):

@@ -30,7 +30,7 @@ from cluster._experiments.execution.context import RunContext, RunEnvironment, c
 from cluster._experiments.execution.run_log import ProgressCallback, ignore_progress
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Meta, Run
-from cluster._experiments.scenario import files, writer
+from cluster._experiments.scenario import files, inspection, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.components import (
     component_options,
@@ -44,12 +44,13 @@ from cluster._experiments.scenario.notes import fields_without_effect
 from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._kubernetes.topology import member_spec
-from cluster._library.connection.session import hides_faults, load_spec
+from cluster._library.connection.session import Session, hides_faults, load_spec
 from cluster._library.experiments.pod_network_choice import best_pod_network
 from cluster._library.experiments.requirements import check_requirements, with_own_images
 from cluster._library.experiments.results import Result
 from cluster._library.injection.fault_list import beside_hosts, label
 from cluster._library.notices import notice, warn_of_secrets
+from cluster._library.simulation.files import is_simulated
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import IS_LINUX
 
@@ -229,12 +230,12 @@ async def on_cluster(
         folders,
         member_environments,
     )
-    from cluster._world.proc.world import ProcWorld
 
     spec = spec_to_run_on(where)
-    world = await ProcWorld.connect(where)
-    try:
-        there = replace(environment, spec=spec, folders=folders(where, world), subnet=spec.subnet)
+    async with Session.at(where) as session:
+        world = session.world
+        paths = None if session.is_simulated else folders(where, world)
+        there = replace(environment, name=world_of(where), spec=spec, folders=paths, subnet=spec.subnet)
         there = _with_members(there, member_environments(where, world))
         runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
         runner.context.in_gym_round = hides_faults(where)
@@ -247,8 +248,24 @@ async def on_cluster(
         run = await carry_out(runner, drive)
         await world.call("leash", end="")
         return run
-    finally:
-        await world.close()
+
+
+def world_of(where: Path) -> str:
+    """Returns the world of the cluster in a folder."""
+    return "sim" if is_simulated(where) else "proc"
+
+
+def check_within_reach(scenario: Scenario, where: Path) -> None:
+    """Raises UsageError if the cluster in `where` is simulated, and a run would have to be inside of its process."""
+    if not is_simulated(where):
+        return
+    remedy = "run it in a simulated cluster of its own, without --cluster"
+    for workload in scenario.workloads:
+        if workload.asks_service:
+            text = "requests to pods are not simulated in a cluster of `up --world sim`"
+            raise UsageError(text, place=workload.place, remedy=remedy)
+    if any(inspection.users(scenario)) or scenario.shape.skip_routine:
+        raise UsageError("this scenario reaches into the simulator itself", place=scenario.place, remedy=remedy)
 
 
 async def on_own_processes(
@@ -425,12 +442,15 @@ async def in_cluster(
     if context.cluster != HUB:
         raise _not_in_member(context.cluster, "in the hub")
     loaded, file = load_scenario(scenario, context.spec.addons)
-    loaded = drawn(loaded, seed, context.environment.name, running=True)
+    where = context.session.folder if isinstance(context, LiveContext) else None
+    world = context.environment.name if where is None else world_of(where)
+    loaded = drawn(loaded, seed, world, running=True)
     await context.shape()
     standing = _with_members(replace(context.environment, spec=context.spec), context.environment.members)
-    check_supported(loaded, context.environment.name, standing.spec)
-    where = context.session.folder if isinstance(context, LiveContext) else None
-    seed, environment = _prepare(loaded, file, context.environment.name, seed, place, where, repeatable=False)
+    check_supported(loaded, world, standing.spec)
+    if where is not None:
+        check_within_reach(loaded, where)
+    seed, environment = _prepare(loaded, file, world, seed, place, where, repeatable=False)
     if where is not None:
         done = await on_cluster(where, loaded, seed, environment, ignore_progress)
     else:

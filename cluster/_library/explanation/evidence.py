@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import time
 from dataclasses import replace
+from functools import partial
 
 from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._experiments.why.evidence import Evidence
@@ -12,6 +13,8 @@ from cluster._experiments.why.standing import evidence_of_world
 from cluster._kubernetes.topology import placements, upstream_programs
 from cluster._library.connection.session import load_spec
 from cluster._library.explanation.objects_on_disk import objects_on_disk
+from cluster._library.simulation.files import simulated_time
+from cluster._world.host import Disk
 from cluster._world.journal import Record
 from cluster._world.proc.disk.read_only import ReadOnlyDisk
 from cluster._world.proc.layout import Layout
@@ -35,6 +38,7 @@ def evidence_of_cluster(layout: Layout) -> Evidence:
 
 
 def _read(layout: Layout) -> Evidence:
+    simulated = simulated_time(layout.root)
     spec, folder, cluster = load_spec(layout.root), layout.reasons, layout.member or HUB
     hosts = {host for host in hosts_in(folder) if cluster_of(host) == cluster} - {SUPERVISOR}
     on_workers = {host for host in hosts if split(host)[1].startswith(("kubelet-", "proxy-"))}
@@ -46,11 +50,18 @@ def _read(layout: Layout) -> Evidence:
     records = [record for part in parts for record in part.records]
     machines = {placed.name: placed.machine for placed in placements(spec)}
     latest = max((record[0] for record in records), default=0.0)
-    now = max(time.time(), latest) if layout.world.is_up() else _stopped_at(records) or latest
+    present = time.time() if simulated is None else simulated.seconds
+    now = max(present, latest) if layout.world.is_up() else _stopped_at(records) or latest
     evidence = evidence_of_world([record for record in records if record[0] <= now], machines, now, cluster)
     since = max(part.since for part in parts)
-    objects = objects_on_disk(spec, evidence.notes, lambda member: ReadOnlyDisk(layout.data(member)))
+    objects = objects_on_disk(spec, evidence.notes, partial(_disk_of, layout, simulated is not None))
     return replace(evidence, foreign=upstream_programs(spec), since=since, engine=spec.engine, objects=objects)
+
+
+def _disk_of(layout: Layout, is_simulated: bool, host: str) -> Disk:
+    from cluster._library.simulation.client.disk import RemoteDisk
+
+    return RemoteDisk(layout, host) if is_simulated else ReadOnlyDisk(layout.data(host))
 
 
 def _stopped_at(records: list[Record]) -> float | None:

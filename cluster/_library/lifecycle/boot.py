@@ -54,11 +54,14 @@ from cluster._library.lifecycle.certificates import DAYS, PKI, make_identities
 from cluster._library.lifecycle.subfolders import prepare_for_new
 from cluster._library.lifecycle.whereabouts import remember
 from cluster._library.notices import notice
+from cluster._library.simulation import launch as simulator
+from cluster._library.simulation.files import is_simulated
+from cluster._library.simulation.noting import note_spec
 from cluster._library.spec import audit_policy, options
 from cluster._library.spec.etcd import check_reachable
 from cluster._library.spec.packs import count_processes, describe_packs
 from cluster._library.spec.store_options import describe_repairs
-from cluster._world.proc.launch import clear_up, down, end_orphans, is_running, launch
+from cluster._world.proc.launch import clear_up, down, end_orphans, is_running, launch, take_folder
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import IS_LINUX, offering_the_simulator
 from cluster._world.proc.platform.endpoints import local_ip
@@ -80,13 +83,16 @@ STATUS_TIMEOUT = 2.0
 
 @dataclass(frozen=True, slots=True)
 class Boot:
-    """How a cluster is to be started. `audit`: the new audit policy, {} for none, None to keep the one there is."""
+    """How a cluster is to be started. `audit`: the new audit policy, {} for none, None to keep the one there is.
+
+    A cluster with a `seed` is simulated."""
 
     spec: ClusterSpec
     audit: dict[str, Any] | None = None
     cert_days: int = DAYS
     log_level: str = "info"
     wait: bool = True
+    seed: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +110,26 @@ def plan(where: Path, given: Mapping[str, Any]) -> Boot:
     if is_hub(where):
         text = f"{where.name!r} is the hub of a federation"
         raise UsageError(text, remedy=f"start it with {suggest(where, 'federation up')}, or take another name")
+    if is_simulated(where) and not is_running(Layout.of(where)):  # it was killed, or its machine was
+        simulator.stop(Layout.of(where))
+    if given.get("world") == "sim":
+        return _plan_simulated(where, given)
+    if "seed" in given:
+        raise UsageError("no seed repeats real processes", place="--seed", remedy="add --world sim")
     return plan_from_flags(where, given)
+
+
+def _plan_simulated(where: Path, given: Mapping[str, Any]) -> Boot:
+    if is_running(Layout.of(where)):
+        raise Layout.of(where).up_already()
+    if where.exists() and os.listdir(where):
+        remedy = f"give another --cluster, or delete them with {suggest(where, 'down --wipe')}"
+        raise UsageError(f"cluster {where.name!r} has stored files", place="--world sim", remedy=remedy, status=1)
+    flags = options.defaults() | dict(given)
+    if not 0 <= flags["seed"] < 2**63:
+        raise UsageError(f"{flags['seed']} is no seed", place="--seed", remedy="a number from 0 on, below 2^63")
+    spec = options.standing_simulated_spec(where, given)
+    return Boot(spec, None, *(flags[name] for name in ("cert_days", "log_level", "wait", "seed")))
 
 
 def is_hub(where: Path) -> bool:
@@ -116,14 +141,14 @@ def is_hub(where: Path) -> bool:
 
 def plan_from_flags(where: Path, given: Mapping[str, Any]) -> Boot:
     flags = options.defaults() | dict(given)
-    rest = [flags.pop(name) for name in ("audit_policy", "cert_days", "log_level", "wait")]
+    rest = [flags.pop(name) for name in options.OF_BOOT]
     policy = audit_policy.read(rest[0])
     if end_orphans(Layout.of(where)):
         notice(f"warning: ended the processes of an earlier cluster {where.name!r}, whose folder was deleted")
     if (where / SPEC).exists() or (has_run(where) and not _replace_lost_spec(where, given)):
         startup.report(check_spec(where))
     spec = options.make_spec(where, **options.with_saved_flags(where, flags, list(given)))
-    return Boot(spec, policy, *rest[1:])
+    return Boot(spec, policy, *rest[1:4])
 
 
 def _replace_lost_spec(where: Path, given: Mapping[str, Any]) -> bool:
@@ -137,6 +162,8 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
     processes that have started by then go on for `doctor` to look at, unless `stop_on_failure` is set."""
     spec, stamp = boot.spec, time.time()
     await check(where, boot)
+    if boot.seed is not None:
+        return await _up_simulated(where, boot, boot.seed)
     world, placed = await start_cluster(spec, where, boot.audit, boot.cert_days, boot.log_level)
     started = time.monotonic()
     try:
@@ -151,11 +178,38 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
     return Booted(count_processes(spec, placed), started, time.monotonic())
 
 
+async def _up_simulated(where: Path, boot: Boot, seed: int) -> Booted:
+    """The cluster boots as fast as it goes, and then runs in real time. One that fails to boot is removed."""
+    spec, layout = boot.spec, Layout.of(where)
+    prepare_for_new(where)
+    lock = take_folder(layout)
+    try:
+        try:
+            settings = simulator.mark_folder(layout, spec, seed, boot.log_level)
+            save_spec(where, spec)
+            make_identities(where, spec, boot.cert_days)
+            simulator.start(layout, settings, lock, _cores(replaced=spec.runs_own_code))
+        finally:
+            os.close(lock)
+        remember(where)
+        started = time.monotonic()
+        async with Session.at(where) as session:
+            note_spec(session.world, where / SPEC)
+            placed = placements(spec)
+            await asyncio.gather(*(session.world.start(p.name, p.machine, p.spec) for p in placed))
+            await complete(session, [p.name for p in placed], 0.0, wait=boot.wait)
+            await session.world.call("run", speed=1.0)
+    except BaseException:
+        simulator.stop(layout)
+        raise
+    return Booted(1, started, time.monotonic())
+
+
 async def check(where: Path, boot: Boot) -> None:
     """Raises UsageError if the cluster cannot start, and prints what its user should know."""
     spec = boot.spec
     check_programs(upstream_programs(spec).values())
-    if spec.pack:
+    if spec.pack and boot.seed is None:
         notice(describe_packs(spec))
     if warning := engine(spec.engine).warning:
         notice(f"warning: {warning}")
@@ -163,7 +217,7 @@ async def check(where: Path, boot: Boot) -> None:
         notice(describe_repairs(spec))
     if spec.etcd is not None:
         await check_reachable(spec.etcd, fresh=not (where / SPEC).exists() and not has_run(where))
-    if not is_running(Layout.of(where)):  # else starting says so
+    if boot.seed is None and not is_running(Layout.of(where)):  # else starting says so
         await startup.check_before_start(where, spec)
         startup.report(check_audit_policy(where) if boot.audit is None else ())
 
@@ -196,8 +250,12 @@ async def _install_addons(session: Session) -> None:
 
 
 def stop(where: Path, *, wipe: bool = False) -> None:
-    """Ends every process of a cluster; `wipe` deletes its files too. Raises UsageError if there is nothing to do."""
+    """Ends every process of a cluster; `wipe` deletes its files too, as is always done for a simulated one.
+
+    Raises UsageError if there is nothing to do."""
     Layout.of(where).refuse_member("does not stop alone", "federation down")
+    if is_simulated(where):
+        return simulator.stop(Layout.of(where))
     if not is_running(Layout.of(where)):
         if not _is_cluster(where):
             raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)

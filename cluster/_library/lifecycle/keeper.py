@@ -8,7 +8,10 @@ import sys
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._library.simulation import launch as simulator
+from cluster._library.simulation.files import is_simulated
 from cluster._world.proc.launch import down
+from cluster._world.proc.layout import Layout
 from cluster._world.proc.remove_tree import remove_tree
 
 WAIT = 'read word; [ "$word" = done ] || exec "$@"'
@@ -45,7 +48,9 @@ class Keeper:
 
 
 def _remove(where: Path, top: Path) -> None:
-    if where.exists():
+    if is_simulated(where):
+        simulator.stop(Layout.of(where))
+    elif where.exists():
         down(where, wipe=True)
     if left := remove_tree(top):
         raise UsageError(f"cannot be removed: {left[0].strerror}", place=str(left[0].filename), status=1)

@@ -76,12 +76,13 @@ async def wait_started(session: Session, names: Sequence[str]) -> None:
     end = time.monotonic() + START_LIMIT
     for delay in LOOKS.delays():
         known = await session.world.call("hosts")
-        # The supervisor of an earlier release does not say how far they are.
+        # The supervisor of an earlier release does not say how far they are. Simulated hosts start at once.
         hosts = {name: known[name] for name in names if "reached" in known.get(name, {})}
         late = [
             name
             for name, host in hosts.items()
-            if host["state"] in ("starting", "running") and _last_step(session.spec, name) not in host["reached"]
+            if host["state"] in ("starting", "running")
+            if host["reached"] is not None and _last_step(session.spec, name) not in host["reached"]
         ]
         if not late or time.monotonic() > end:
             break

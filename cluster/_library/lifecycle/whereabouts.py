@@ -16,6 +16,8 @@ from pathlib import Path
 
 from cluster._base.program import cluster_command, command_line
 from cluster._base.state_search import STATE, is_cluster, is_searched, visible_clusters
+from cluster._library.simulation.files import is_simulated
+from cluster._world.proc.layout import Layout
 from cluster._world.proc.process_table import FORK_SERVER, root_processes
 
 MOST_NAMED = 3
@@ -24,7 +26,7 @@ MOST_NAMED = 3
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """A cluster or a federation that runs in the folder `where`. `pid` is its first process."""
+    """A cluster or a federation that runs in the folder `where`. `pid` is its first process, unless it is simulated."""
 
     where: Path
     pid: int
@@ -53,6 +55,8 @@ def running_clusters() -> list[Running]:
         if process.name == FORK_SERVER and (process.orphaned or (where / "run").is_dir()):
             if where in visible or is_searched(where):
                 found.append(Running(where, process.pid, process.orphaned))
+    simulated = (where for where in named.values() if is_simulated(where) and Layout.of(where).is_up())
+    found += [Running(where, 0, False) for where in simulated]
     return sorted(found, key=lambda each: (each.where not in visible, not each.has_name, each.where))
 
 

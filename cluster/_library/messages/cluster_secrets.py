@@ -64,7 +64,7 @@ class ClusterSecrets:
     async def _follow(self, folder: Path) -> None:
         """Watches at every apiserver, because one that is cut off from the store keeps its watches without events."""
         with suppress(UsageError, StatusError, OSError):  # `run` tries again, and meanwhile nothing is `known`
-            async with Session.at(folder, observer=True) as session, AsyncExitStack() as stack:
+            async with Session.at(folder, observer=True, time="follows") as session, AsyncExitStack() as stack:
                 rpc = await session.rpc()
                 tasks: list[asyncio.Task[None]] = []
                 self.hosts.add(in_world(Layout.of(folder).member or HUB, rpc.host.name))

@@ -49,4 +49,6 @@ def _title(kind: str, cluster: RunningCluster, members: Sequence[str] | None) ->
         size = f"{counted(spec.masters, 'master')}, {counted(len(context.workers), 'worker')}"
     else:
         size = f"a hub with {', '.join(members) or 'no members'}"
-    return f"{f'{kind} {name}'.strip()}: {size}, {'processes' if is_real else f'simulated with seed {context.seed}'}"
+    if is_real:
+        return f"{kind} {name}: {size}, {'simulated' if cluster.session.is_simulated else 'processes'}"
+    return f"{f'{kind} {name}'.strip()}: {size}, simulated with seed {context.seed}"

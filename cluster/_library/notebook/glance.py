@@ -17,7 +17,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.loops import ThreadLoop
 from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.connection.session import hides_faults
+from cluster._library.connection.session import connect_world, hides_faults
 from cluster._library.experiments.results import FaultInForce
 from cluster._world.interface import HostStatus, World
 
@@ -57,9 +57,7 @@ async def _ask_in_time(where: Path) -> Glance:
 
 
 async def _ask_supervisor(where: Path) -> Glance:
-    from cluster._world.proc.world import ProcWorld
-
-    world = await ProcWorld.connect(where)
+    world = await connect_world(where)
     try:
         hosts = await world.host_statuses()
         if hides_faults(where):

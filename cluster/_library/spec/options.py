@@ -49,6 +49,10 @@ SIMULATED = (
     "add",
     "only",
 )
+_OF_STANDING = ("world", "seed", "subnet", "cert_days", "log_level", "wait")
+"""A simulated cluster that stays up takes these too."""
+OF_BOOT = ("audit_policy", "cert_days", "log_level", "wait", "world", "seed")
+"""These say how a cluster is started, and are no part of its spec."""
 FIXED = {
     "only": "--only",
     "masters": "--masters",
@@ -195,6 +199,14 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 @click.command("up", add_help_option=False)
+@click.option(
+    "--world",
+    type=click.Choice(("proc", "sim")),
+    default="proc",
+    show_default=True,
+    help="proc runs real processes. sim simulates them in one process, whose time `time` controls.",
+)
+@click.option("--seed", type=int, default=0, help="The seed of a simulated cluster.  [default: 0]")
 @click.option("--masters", type=int, default=3, show_default=True, help="Number of master machines.")
 @click.option("--workers", type=int, default=3, show_default=True, help="Number of worker machines.")
 @click.option(
@@ -360,13 +372,35 @@ def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
 def simulated_spec(keywords: Mapping[str, Any]) -> ClusterSpec:
     """Returns the spec of a simulated cluster. Raises UsageError for options that only processes can follow."""
     given = from_keywords(keywords)
-    replaced = parse_replace(given.get("replace", ()))
-    only_labs = bool(replaced) and labs_in(replaced).keys() == replaced.keys()
     for name in keywords:
-        if name not in SIMULATED and not (name == "replace" and only_labs):
+        if not _can_simulate(name, given):
             remedy = f"one of {', '.join(SIMULATED)}"
             raise UsageError(f"{name} is for a cluster of processes", place="simulated", remedy=remedy)
     if given.get("engine") == "etcd":
         raise UsageError("the simulator cannot run etcd", place="simulated", remedy='Cluster.up(store="etcd")')
-    nowhere, flags = Path(os.devnull), defaults() | given | {"runtime": "simulated", "subnet": ClusterSpec().subnet}
+    return _simulated(given, ClusterSpec().subnet)
+
+
+def standing_simulated_spec(where: Path, given: Mapping[str, Any]) -> ClusterSpec:
+    """Does the same for the options of `up --world sim`."""
+    for option in _declared.params:
+        keyword = "timers" if option.name == "timers" else option.opts[0][2:].replace("-", "_")
+        is_possible = keyword in _OF_STANDING or (keyword, given.get("runtime")) == ("runtime", "simulated")
+        if option.name in given and not is_possible and not _can_simulate(keyword, given):
+            remedy = "leave it out, or leave out --world sim"
+            raise UsageError("it is for a cluster of processes", place=option.opts[0], remedy=remedy)
+    if given.get("engine") == "etcd":
+        raise UsageError("the simulator cannot run etcd", place="--store", remedy="leave out --world sim")
+    own = {name: value for name, value in given.items() if name not in (*OF_BOOT, "runtime", "subnet")}
+    return _simulated(own, given.get("subnet") or free_subnet(str(where)))
+
+
+def _can_simulate(keyword: str, given: Mapping[str, Any]) -> bool:
+    replaced = parse_replace(given.get("replace", ()))
+    only_labs = bool(replaced) and labs_in(replaced).keys() == replaced.keys()
+    return keyword in SIMULATED or (keyword == "replace" and only_labs)
+
+
+def _simulated(given: Mapping[str, Any], subnet: int) -> ClusterSpec:
+    nowhere, flags = Path(os.devnull), defaults() | dict(given) | {"runtime": "simulated", "subnet": subnet}
     return make_spec(nowhere, **with_saved_flags(nowhere, flags, [*given] if flags["only"] else [*given, "runtime"]))

@@ -13,7 +13,7 @@ from cluster._base.addresses import machine_ip
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import PORTS
 from cluster._world.proc.platform import IS_LINUX
-from cluster._world.proc.platform.endpoints import FIRST_PORT, LOCALHOST, claim_endpoint, port_block
+from cluster._world.proc.platform.endpoints import FIRST_PORT, LOCALHOST, api_endpoint, claim_endpoint, port_block
 
 CLAIM_SECONDS = 60.0
 """How long a subnet is kept for the cluster that chose it: longer than that takes to bind its ports."""
@@ -44,6 +44,8 @@ def _is_unused(subnet: int) -> bool:
     if not IS_LINUX:
         return all(is_free(LOCALHOST, port) for port in port_block(subnet) if port != claim_endpoint(subnet)[1])
     if not is_free(default_address("added", subnet), FIRST_PORT):  # a cluster of added hosts has no master
+        return False
+    if not is_free(*api_endpoint(subnet)):  # a simulated cluster has no port on the bus
         return False
     return all(is_free(machine_ip(subnet, m), port) for m in ("master-0", "worker-0") for port in PORTS.values())
 

@@ -39,6 +39,10 @@ class _Undoing:
                 healer.set_result(error)
 
 
+def _unsynced(request: Request) -> str:
+    return str(request.get("unsynced") or "any")
+
+
 class HeldFaults:
     """Changes the record for each request, and then brings hosts, clocks and rules to the state that it wants.
 
@@ -49,6 +53,8 @@ class HeldFaults:
         self._rules = RuleOwners()
         self._machines = machines
         self._undoing: dict[str, _Undoing] = {}
+        self.heal_stored: Callable[[], Awaitable[None]] | None = None
+        """Has the faults in the cluster's store ended that are due and have lost their client."""
         self.operations: Mapping[str, Operation] = {
             "keep": lambda client, request: self.keep(client.sender(request), request),
             "unite": self._unite,
@@ -58,6 +64,17 @@ class HeldFaults:
             "revive": lambda client, request: self._revive(request["name"]),
             "own": self._own,
             "release": self._release_own,
+            "crash": lambda client, request: self.crash(client.sender(request), request["name"], _unsynced(request)),
+            "restart": lambda client, request: self.restart(
+                client.sender(request), request["name"], wipe=bool(request.get("wipe"))
+            ),
+            "pause": lambda client, request: self.pause(client.sender(request), request["name"]),
+            "resume": lambda client, request: self.resume(client.sender(request), request["name"]),
+            "poweroff": lambda client, request: self.poweroff(
+                client.sender(request), request["machine"], PowerCut(**request.get("cut") or {})
+            ),
+            "poweron": lambda client, request: self.poweron(client.sender(request), request["machine"]),
+            "skew": self._skew_on_request,
         }
 
     # ── stopping hosts ───────────────────────────────────────────────────────────────────────────────────────
@@ -149,6 +166,10 @@ class HeldFaults:
         now = self._machines.time()
         self._forget_idle(self.record.set_skew(sender, machine, Skew(offset, rate, now), holds=holds))
         await self._show_skew(machine, now)
+
+    async def _skew_on_request(self, client: Client, request: Request) -> None:
+        offset, rate, holds = float(request["offset"]), float(request["rate"]), bool(request.get("holds"))
+        await self.skew(client.sender(request), request["machine"], offset, rate, holds=holds)
 
     async def drift(self, sender: Sender, machine: str, rate: float, *, holds: bool = False) -> None:
         self._forget_idle(self.record.set_drift(sender, machine, rate, self._machines.time(), holds=holds))
@@ -413,7 +434,42 @@ class HeldFaults:
         fault.expires = 0.0  # if it is still listed, it stays until it is healed
 
     async def _heal_due(self, fault: HeldFault) -> None:
-        await self._heal_fault(fault)
+        if fault.is_stored and fault.client is None and self.heal_stored is not None:
+            await self.heal_stored()
+        else:
+            await self._heal_fault(fault)
+
+    def leave(self, client: Client, *, heals: bool = False) -> None:
+        """Notes that a client has ended, and undoes the faults that end with it. With `heals`, those are all."""
+        owner = client.owner
+        self._leave(client, [*client.run_owners.values(), *([owner] if heals or owner.is_tied else [])])
+
+    def disown(self, client: Client) -> None:
+        """Notes that a client was cut off through no fault of its own. What it has injected stays in force."""
+        for owner in (client.owner, *client.run_owners.values()):
+            owner.is_tied = False
+        self._leave(client, [])
+
+    def _leave(self, client: Client, tied: list[Owner]) -> None:
+        orphans = [each for each in self.record if each.client is client]
+        for fault in orphans:
+            self._orphan(fault)
+            # A strike that could not undo its fault has been released, and is no longer among `tied`.
+            if fault.owner is not None and (fault.owner.is_tied or fault.owner in tied):
+                fault.is_due = True
+        if tied or orphans:
+            self._machines.spawn(self._clear_up(tied, orphans))
+
+    async def _clear_up(self, owners: list[Owner], orphans: list[HeldFault]) -> None:
+        for owner in owners:
+            for error in await self._release(owner):
+                self._machines.note("not-released", {"error": error})
+        for fault in orphans:
+            if fault.is_loop:
+                await self._heal_unasked(fault)
+        left = [fault for fault in orphans if fault.is_stored and self.record.get(fault.key)]
+        if self.heal_stored is not None and any(fault.is_due for fault in left):  # last, because it needs the API
+            await self.heal_stored()
 
     # ── listing ──────────────────────────────────────────────────────────────────────────────────────────────
 

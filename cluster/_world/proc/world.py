@@ -6,7 +6,9 @@ import asyncio
 import os
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import asdict, replace
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -40,6 +42,11 @@ from cluster._world.ruleset import Count
 
 PING_TIMEOUT = 60.0
 """Seconds, for a supervisor that hangs although it is not stopped."""
+_joined = count()
+
+
+def unique(name: str) -> Address:
+    return f"{name}-{os.getpid()}-{next(_joined)}"
 
 
 class ProcWorld:
@@ -47,6 +54,9 @@ class ProcWorld:
 
     world = await ProcWorld.connect(directory); ...; await world.close()
     """
+
+    time_origin = 0.0
+    """The wall time at which `time` was 0."""
 
     def __init__(self, directory: Path | str) -> None:
         self.layout = Layout.of(directory)
@@ -100,6 +110,24 @@ class ProcWorld:
 
     def has_lost_supervisor(self) -> bool:
         return self._client is not None and self._client.protocol.transport is None
+
+    def unique(self, name: str) -> Address:
+        """Returns a host name that no other client of the bus has: several may use one cluster at a time."""
+        return unique(name)
+
+    def in_cluster_time(self, *, drives: bool = True) -> AbstractContextManager[None]:
+        """Puts the timers of a block on the cluster's clock. If it `drives`, a stopped cluster moves for them.
+
+        Processes keep real time, so only a simulated cluster has anything to do."""
+        return nullcontext()
+
+    def following(self) -> AbstractContextManager[None]:
+        """Marks a block that has no end of its own, as a watch has none. A stopped cluster does not move for it."""
+        return nullcontext()
+
+    def wall_time(self) -> float:
+        """Returns the time by which the cluster's objects have their ages."""
+        return self.time_origin + self.time()
 
     async def _open(self) -> ControlClient:
         try:

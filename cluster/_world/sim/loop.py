@@ -120,6 +120,8 @@ class SimLoop(asyncio.AbstractEventLoop):
         self.drifting = False
         """Whether any owner's clock has ever drifted."""
         self.serial = 0
+        self.horizon = inf
+        """Time does not pass this. A callback may lower it to `now`, which ends the run once this instant is over."""
         self._stopping = False
         self._running = False
         self._closed = False
@@ -242,6 +244,18 @@ class SimLoop(asyncio.AbstractEventLoop):
             raise self._failure
         return main.result()
 
+    def run_until(self, horizon: float) -> None:
+        """Runs all that is due until then, the last instant included. How a run is cut into calls changes nothing.
+
+        Raises Livelock. After a `failure` it does nothing."""
+        self.horizon = horizon
+        try:
+            self.run_forever()
+            if self._failure is None:
+                self.now = max(self.now, self.horizon)
+        finally:
+            self.horizon = inf
+
     def stop(self) -> None:
         self._stopping = True
 
@@ -269,14 +283,19 @@ class SimLoop(asyncio.AbstractEventLoop):
                     if not left:
                         raise Livelock(f"{LIVELOCK} callbacks at {self.now:.6f} s, the last {handle.callback!r}")
                 elif heap:
-                    when, _, timed = pop(heap)
+                    when, tie, timed = pop(heap)
                     if when > now:
+                        if when > self.horizon:
+                            _push(heap, (when, tie, timed))
+                            return
                         self.now = now = when
                         left = LIVELOCK
                     if type(timed) is tuple:
                         carry(timed)
                         continue
                     handle = timed
+                elif self.horizon < inf:
+                    return
                 else:
                     raise Deadlock(f"nothing is ready and no timer is set at {self.now:.6f} s")
                 if handle.is_cancelled:

@@ -87,7 +87,7 @@ class SimWorld:
         self._ends: dict[Address, asyncio.Future[None]] = {}
         self._routine: RoutineTimers | None = None
         self._user = Client()
-        self._held = HeldFaults(self._as_machines())
+        self.held = HeldFaults(self._as_machines())
 
     def skip_routine(self) -> None:
         """Lets the hosts skip periodic work that no fault concerns (routine.py). Call it before the first starts."""
@@ -117,17 +117,24 @@ class SimWorld:
         return result
 
     def outside_loop(self, function: Callable[[], T]) -> T:
-        """Calls a function that may fork, from a task. A child process forgets asyncio's loop and tasks."""
-        current, tasks = asyncio.current_task(), asyncio.all_tasks()
+        """Calls a function that may fork, from a task. A child process forgets asyncio's loop."""
+        current = asyncio.current_task()
         assert current is not None
         _leave_task(self.loop, current)
         _set_running_loop(None)
         try:
-            return function()
+            return self.keeping_tasks(function)
         finally:
             _set_running_loop(self.loop)
             _enter_task(self.loop, current)
-            for task in tasks - asyncio.all_tasks():
+
+    def keeping_tasks(self, function: Callable[[], T]) -> T:
+        """Calls a function that may fork, while the loop does not run. A child process forgets asyncio's tasks."""
+        tasks = asyncio.all_tasks(self.loop)
+        try:
+            return function()
+        finally:
+            for task in tasks - asyncio.all_tasks(self.loop):
                 _register_task(task)
 
     def close(self) -> None:
@@ -174,6 +181,13 @@ class SimWorld:
     async def journal(self) -> Sequence[Record]:
         return self.network.records
 
+    def skews(self) -> dict[str, tuple[float, float, float]]:
+        """Returns the offset and the rate of each wall clock that was ever set, and since when they apply."""
+        return {name: (each.offset, each.rate, each.since) for name, each in self._machines.items() if each.since}
+
+    def machines_off(self) -> list[str]:
+        return sorted(name for name, each in self._machines.items() if each.is_off)
+
     def disk_state(self, name: Address) -> DiskState:
         return self._host(name).disk_state
 
@@ -182,6 +196,11 @@ class SimWorld:
     async def start(self, name: Address, machine: str, spec: Spec) -> None:
         self.add(name, machine, resolve(spec))
         self._isolated.add(name)
+
+    def configure(self, name: Address, spec: Spec) -> None:
+        """Sets what a host runs from its next boot on."""
+        self._host(name)
+        self._components[name] = resolve(spec)
 
     def add(self, name: Address, machine: str, component: Component) -> None:
         """Start a component that is given as a function, as tests do."""
@@ -193,10 +212,10 @@ class SimWorld:
 
     async def crash(self, name: Address, *, lose_unsynced: bool = False, keep_unsynced: bool = False) -> None:
         usual = "kept" if keep_unsynced else "any"
-        await self._held.crash(self._sender(), name, "lost" if lose_unsynced else usual)
+        await self.held.crash(self._sender(), name, "lost" if lose_unsynced else usual)
 
     async def restart(self, name: Address, *, wipe: bool = False) -> None:
-        await self._held.restart(self._sender(), name, wipe=wipe)
+        await self.held.restart(self._sender(), name, wipe=wipe)
 
     async def wait_ended(self, name: Address) -> None:
         if self._host(name).boot is not None:
@@ -205,7 +224,7 @@ class SimWorld:
 
     async def remove(self, name: Address) -> None:
         await self._crash(name, "any")
-        self._held.host_removed(name)
+        self.held.host_removed(name)
         self._boots[name] = self.network.hosts[name].boots
         del self.network.hosts[name]
         del self._components[name]
@@ -214,24 +233,24 @@ class SimWorld:
             host.links.pop(name, None)
 
     async def pause(self, name: Address) -> None:
-        await self._held.pause(self._sender(), name)
+        await self.held.pause(self._sender(), name)
 
     async def resume(self, name: Address) -> None:
-        await self._held.resume(self._sender(), name)
+        await self.held.resume(self._sender(), name)
 
     async def disable(self, mechanisms: Sequence[str]) -> None:
         self.network.disabled.update(mechanisms)
 
     async def skew(self, machine: str, *, offset: float = 0.0, rate: float = 1.0, holds: bool = False) -> None:
-        await self._held.skew(self._sender(), machine, offset, rate, holds=holds)
+        await self.held.skew(self._sender(), machine, offset, rate, holds=holds)
 
     async def drift(self, machine: str, rate: float, *, holds: bool = False) -> None:
         """Applies to hosts that boot there later, too."""
-        await self._held.drift(self._sender(), machine, rate, holds=holds)
+        await self.held.drift(self._sender(), machine, rate, holds=holds)
 
     async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
         """The cut concerns the hosts' disks. Simulated containers store no data, so no volume loses any."""
-        return await self._held.poweroff(self._sender(), machine, cut or PowerCut())
+        return await self.held.poweroff(self._sender(), machine, cut or PowerCut())
 
     async def sync_volumes(self) -> None:
         """Simulated containers write no files."""
@@ -240,7 +259,7 @@ class SimWorld:
         return {}
 
     async def poweron(self, machine: str) -> None:
-        await self._held.poweron(self._sender(), machine)
+        await self.held.poweron(self._sender(), machine)
 
     def _on(self, machine: str) -> list[Address]:
         names = [n for n in self.hosts() if self._host(n).machine.name == machine]
@@ -251,20 +270,32 @@ class SimWorld:
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
     async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
-        if not rule.id:
-            self._rule_number += 1
-            rule = replace(rule, id=f"f{self._rule_number}")
         if duration:
             rule = replace(rule, expires=self.time() + duration)
             self.loop.call_later(duration, self._expire, context=Context())
-        await self._held.install(self._sender(), [rule])
+        rule = self._with_id(rule)
+        await self.held.install(self._sender(), [rule])
         return rule.id
+
+    async def install(self, sender: Sender, rules: Sequence[Rule]) -> list[Rule]:
+        """Installs the rules of another program, which say when they expire. Returns them with their IDs."""
+        numbered = [self._with_id(rule) for rule in rules]
+        for expires in sorted({rule.expires for rule in numbered if rule.expires}):
+            self.loop.call_at(expires, self._expire, context=Context())
+        await self.held.install(sender, numbered)
+        return numbered
+
+    def _with_id(self, rule: Rule) -> Rule:
+        if rule.id:
+            return rule
+        self._rule_number += 1
+        return replace(rule, id=f"f{self._rule_number}")
 
     async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
         return [await self.fault(rule, duration=duration) for rule in rules]
 
     async def heal(self, rule_id: str | None = None) -> None:
-        await self._held.heal(self._sender(), rule_id)
+        await self.held.heal(self._sender(), rule_id)
 
     async def rules_in_force(self) -> Sequence[Rule]:
         return self.network.rules.rules
@@ -273,8 +304,8 @@ class SimWorld:
         if op == "ping":
             return ABILITIES
         if op == "status":
-            return {**self._held.status(), "off": sorted(name for name, each in self._machines.items() if each.is_off)}
-        return await self._held.operations[op](self._user, {**fields, **origin()})
+            return {**self.held.status(), "off": self.machines_off()}
+        return await self.held.operations[op](self._user, {**fields, **origin()})
 
     def is_connected(self) -> bool:
         return not self.loop.is_closed()
@@ -283,7 +314,7 @@ class SimWorld:
         return self._user.sender(origin())
 
     def _expire(self) -> None:
-        self._held.rules_expired(self.time())
+        self.held.rules_expired(self.time())
         self._rules_ended("expire", self.network.rules.expire(self.time()))
 
     def _rules_ended(self, event: str, rules: Sequence[Rule]) -> None:
@@ -404,7 +435,7 @@ class SimWorld:
         host = self._host(name)
         if host.boot is not None:
             host.boot.dead = True
-        self._held.host_removed(name)
+        self.held.host_removed(name)
         self._boots[name] = host.boots  # peers would take the messages of a host that joins again for old ones
         del self.network.hosts[name]
         for other in self.network.hosts.values():

@@ -55,7 +55,10 @@ def custom_kinds(line: TypedLine) -> list[str]:
 
 def _ask(line: TypedLine, question: Callable[[Session], Awaitable[T]]) -> T | None:
     async def ask() -> T:
-        async with asyncio.timeout(PATIENCE), Session(["dev", *line.values("--cluster")][-1], observer=True) as session:
+        async with (
+            asyncio.timeout(PATIENCE),
+            Session(["dev", *line.values("--cluster")][-1], observer=True, time="follows") as session,
+        ):
             return await question(session)
 
     # Closing the connection to a supervisor that stands still can block too, where no timeout of asyncio reaches.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import sys
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -89,7 +88,8 @@ async def get_command(
         if show is _get_tables and not seen.widths and any(target.kind.key == "Pod" for target in wanted):
             _point_to_members(session)
         if flags["follow"] and not missing.status:
-            await _follow(session, wanted[0], view, seen)
+            with session.world.following():
+                await _follow(session, wanted[0], view, seen)
         if view.headers and view.output in ("", "wide") and any(target.kind.kind == "Service" for target in wanted):
             explain_low_ports(session)
         if view.headers and view.output in ("", "wide"):
@@ -243,7 +243,7 @@ async def _follow(session: Session, target: ResourceTarget, view: GetOptions, se
                     obj = event["object"]
                     seen.version = str(revision_of(obj)) or seen.version
                     if event["type"] != "BOOKMARK":
-                        _print_change(target.kind, obj, view, seen)
+                        _print_change(target.kind, obj, view, seen, session.world.wall_time())
         except StatusError as error:
             if error.reason not in ("StreamBroken", "ServiceUnavailable", "Timeout", "TooManyRequests"):
                 raise
@@ -253,7 +253,7 @@ async def _follow(session: Session, target: ResourceTarget, view: GetOptions, se
             raise UsageError("the cluster has stopped", place=str(session.folder), remedy=remedy, status=1)
 
 
-def _print_change(kind: Kind, obj: Object, view: GetOptions, seen: WatchPosition) -> None:
+def _print_change(kind: Kind, obj: Object, view: GetOptions, seen: WatchPosition, now: float) -> None:
     if view.output == "name":
         print(f"{out.qualified_kind(kind)}/{name_of(obj)}", flush=True)
         return
@@ -265,7 +265,7 @@ def _print_change(kind: Kind, obj: Object, view: GetOptions, seen: WatchPosition
         return
     from cluster._kubernetes.api.table_convertor import table
 
-    columns, rows = table(kind, [obj], time.time(), view.output == "wide")
+    columns, rows = table(kind, [obj], now, view.output == "wide")
     brief = {"namespace": namespace_of(obj), "labels": labels_of(obj)}
     row = _row([str(c) for c in rows[0]], brief, kind, view, False)
     columns = _columns(columns, kind, view)
@@ -306,7 +306,7 @@ async def describe_command(words: tuple[str, ...], namespace: str, everywhere: b
             for obj in found:
                 print("" if first else "\n\n", end="")
                 first = False
-                print(await describe(client, target.kind, obj, time.time()))
+                print(await describe(client, target.kind, obj, session.world.wall_time()))
         if first and not missing.status:
             print_none_found("" if everywhere or not wanted[0].kind.namespaced else namespace)
         missing.print_all()

@@ -111,7 +111,8 @@ async def _logs_of_cluster(pod: str | None, namespace: str, cluster: str, flags:
             if not found:
                 print(f"No resources found in {namespace} namespace.", file=sys.stderr)
         if flags["follow"]:
-            await asyncio.gather(*(_log(session, p, flags) for p in found))
+            with session.world.following():
+                await asyncio.gather(*(_log(session, p, flags) for p in found))
         else:
             for one in found:
                 await _log(session, one, flags)

@@ -91,6 +91,6 @@ def _fork_server_ahead(words: list[str]) -> Iterator[None]:
 
 
 def _starts_processes(words: list[str]) -> bool:
-    if words[:1] == ["tour"]:
+    if words[:1] in (["tour"], ["up"]):
         return not {"sim", "--world=sim"} & set(words)
-    return words[:1] == ["up"] or words[:2] == ["federation", "up"]
+    return words[:2] == ["federation", "up"]

@@ -242,7 +242,7 @@ def row(data: dict[str, Any]) -> list[str]:
 @command
 async def status_command(output: str, cluster: str) -> int:
     """Show each member: role, term, applied entries, lag behind the leader, sizes. Exit status 1 without a leader."""
-    async with Session(cluster) as session:
+    async with Session(cluster, time="looks") as session:
         found, known_disks = await member_reports(session), await disks(session)
         log, leader = Layout.of(session.folder).log, leader_among(found)
         rows = [describe(one, leader, known_disks) for one in found]

@@ -1,6 +1,7 @@
 // What can be done with the link, machine or object that was chosen.
 
 import { Component } from "./preact.min.js";
+import { Comparison } from "./cluster_time.js";
 import { mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
 import { titleOf } from "./federation.js";
 import { Messages } from "./messages.js";
@@ -125,7 +126,8 @@ function Apply() {
 function caution() {
   if (!mayChange()) return "This page is read-only.";
   if (!model.past) return "";
-  return mayStrike() ? `This begins another future at ${clock(model.past.time)}.` : "The past of real processes cannot be changed: go back to now.";
+  return mayStrike() ? `This begins another future at ${clock(model.past.time)}.`
+    : model.live.time ? "This is the past. Press Go back, and the cluster returns to this moment." : "The past of real processes cannot be changed: go back to now.";
 }
 
 export class Dialog extends Component {
@@ -139,11 +141,11 @@ export class Dialog extends Component {
     const close = () => update({ chosen: null });
     const [subject, Body] = chosen?.a ? [`${chosen.a} and ${chosen.b}`, LinkActions] : chosen?.machine ? [chosen.machine, MachineActions]
       : chosen?.cluster ? [`Cluster ${chosen.cluster}`, ClusterActions] : chosen?.object ? [chosen.object, ObjectActions]
-      : chosen?.leader ? [`The leader of the ${chosen.leader}`, null] : chosen?.survive ? ["Does your application survive?", SurviveActions] : ["Apply a file", Apply];
+      : chosen?.comparison ? ["The two outcomes", Comparison] : chosen?.leader ? [`The leader of the ${chosen.leader}`, null] : chosen?.survive ? ["Does your application survive?", SurviveActions] : ["Apply a file", Apply];
     const inside = whole().federation && !chosen?.cluster && !chosen?.clusters && ((chosen?.inside ?? model.inside) || "hub");
     const title = inside ? `${subject} in ${titleOf(inside)}` : subject;
     const subjects = chosen ? subjectsOf(chosen) : [];
-    return html`<dialog class=${subjects.length ? "with-why" : ""} aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`
+    return html`<dialog class=${subjects.length || chosen?.comparison ? "with-why" : ""} aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`
       <div class="stack"><div class="row tight"><h2>${name(title)}</h2><button class="quiet" onClick=${close}>Close</button></div>
         <div class="halves">
           ${Body && html`<div class="stack">${caution() && html`<p class="side tone-unknown">${caution()}</p>`}<${Body} ...${chosen} /></div>`}

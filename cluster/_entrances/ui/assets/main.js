@@ -2,6 +2,7 @@
 
 import { render } from "./preact.min.js";
 import { Cluster } from "./cluster.js";
+import { TimeControls } from "./cluster_time.js";
 import { Dialog } from "./dialog.js";
 import { Chooser, Federation } from "./federation.js";
 import { Logs } from "./logs.js";
@@ -72,13 +73,14 @@ function advice() {
   if (model.past?.run && mayStrike()) {
     return ["Strike at any moment, and the run goes on differently from there.", faults.length ? html`<${Strike} entry=${{ heal: null }}>Heal at this moment<//>` : cut];
   }
-  if (model.past) return [`This is how it was at ${clock(now())}.`];
+  if (model.past) return [`This is how it was at ${clock(now())}.${model.live.time && !model.past.run ? " Go back to it, and you can choose otherwise." : ""}`];
   const here = runs().find((run) => run.outcome === "running" && run.on === cluster?.name);
   if (here) return [`${here.title}: ${here.lines.at(-1) || ""}`, stopButton(here)];
   if (headline && cluster.gym) return [silence || "In the gym this page shows symptoms, and not their cause. Check also finds those that it cannot see."];
   if (!headline || !mayChange()) return [silence];
   const keep = clicks && html`<button id="keep" class="primary" onClick=${() => update({ view: "draft" })}>Keep as a scenario</button>`;
-  const text = whenFaultsEnd(faults) || "These are real processes. Break something, and see what they do.";
+  const text = whenFaultsEnd(faults) || (cluster.simulated ? "This cluster is simulated. Break something, stop its time, or go back."
+    : "These are real processes. Break something, and see what they do.");
   return [silence || text, html`${cut}${keep}`];
 }
 
@@ -122,6 +124,7 @@ function Page() {
     </main>
     <footer>
       <${Notice} />
+      <${TimeControls} />
       <${Slider} />
     </footer>
     <${Dialog} />`;

@@ -2,7 +2,7 @@
 
 import { Component } from "./preact.min.js";
 import { ask, model, onlyAdded } from "./model.js";
-import { Command, clock, empty, html } from "./parts.js";
+import { Command, clock, countsSeconds, empty, html } from "./parts.js";
 
 // A body that was cut off or left out is no JSON. Digits are kept as they came, since ids have 64 bits.
 function indented(body) {
@@ -14,7 +14,7 @@ function indented(body) {
   }
 }
 
-const moment = (time) => `${clock(time)}.${String(Math.floor(time * 1000) % 1000).padStart(3, "0")}`;
+const moment = (time) => (countsSeconds() ? `${time.toFixed(4)} s` : `${clock(time)}.${String(Math.floor(time * 1000) % 1000).padStart(3, "0")}`);
 
 export class LinkMessages extends Component {
   state = { kinds: "", paused: false, messages: [], count: 0 };

@@ -7,7 +7,8 @@ import { ask, mayStrike, model, strike, update } from "./model.js";
 export const html = htm.bind(h);
 
 const CLOCK = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
-export const clock = (time) => (model.past?.run ? `${time.toFixed(2)} s` : CLOCK.format(time * 1000));
+export const countsSeconds = () => Boolean(model.past?.run || model.live.time); // since the start of a run or a simulated cluster
+export const clock = (time) => (countsSeconds() ? `${time.toFixed(2)} s` : CLOCK.format(time * 1000));
 export const sign = (tone) => html`<i class="sign sign-${tone}"></i>`;
 export const name = (text) => html`<bdi class="name" title=${text}>${text}</bdi>`;
 export const empty = (text) => html`<p class="muted">${text}</p>`;

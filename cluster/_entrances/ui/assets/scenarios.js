@@ -21,7 +21,7 @@ function Start({ id = "", worlds = ["sim", "proc"] }) {
   const button = (world, on, text) => worlds.includes(world) && html`
     <button class="run-${on ? "here" : world}" disabled=${!mayChange()} onClick=${start(world, on)}>${text}</button>`;
   return html`<div class="row">
-    ${button("sim", false, "Run in the simulator")}${button("proc", false, "On new processes")}${button("proc", true, "On this cluster")}
+    ${button("sim", false, "Run in the simulator")}${button("proc", false, "On new processes")}${button(model.live.time ? "sim" : "proc", true, "On this cluster")}
     <label>Seed <input type="number" min="0" placeholder="own" value=${model.seed} onInput=${(event) => update({ seed: event.target.value })} /></label>
   </div>`;
 }

@@ -40,7 +40,7 @@ export class Slider extends Component {
     const { since, until, marks } = span();
     const length = Math.max(until - since, STEP);
     return html`<div class="slider" onKeyDown=${onKeyDown}>
-      <button id="play" onClick=${playOrPause}>${model.past && !model.playing ? "Play" : "Pause"}</button>
+      <button id="play" onClick=${playOrPause}>${model.past && !model.playing ? "Play" : model.live.time ? "Pause picture" : "Pause"}</button>
       <button id="previous" aria-label="Previous strike, heal or election" title="Previous strike, heal or election" onClick=${() => jump(-1)}>‹</button>
       <button id="next" aria-label="Next strike, heal or election" title="Next strike, heal or election" onClick=${() => jump(1)}>›</button>
       <div class="track">

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import signal
+import socket
 import ssl
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any, cast
+from typing import Any, Protocol, cast
 
 from aiohttp import EMPTY_PAYLOAD, HttpVersion11, StreamReader, web
 from aiohttp.http_exceptions import BadHttpMessage
@@ -237,10 +238,12 @@ async def serve_https(server: Apiserver, config: HttpsConfig) -> None:
         running.cancel()
 
 
+class RequestHandlers(Protocol):
+    async def handle(self, http: HttpRequest) -> HttpAnswer: ...
+
+
 class HttpsServer:
-    def __init__(
-        self, config: HttpsConfig, handlers: Handlers | InstrumentedHandlers, strangers: Strangers | None = None
-    ) -> None:
+    def __init__(self, config: HttpsConfig, handlers: RequestHandlers, strangers: Strangers | None = None) -> None:
         self._config = config
         self._handlers = handlers
         self._strangers = strangers or Strangers()
@@ -270,8 +273,8 @@ class HttpsServer:
         request.protocol.stream = running  # type: ignore[attr-defined]
         return running
 
-    async def run(self, on_listening: Callable[[], None] = lambda: None) -> None:
-        """Until `stop`; OSError when the address is in use."""
+    async def run(self, on_listening: Callable[[], None] = lambda: None, listener: socket.socket | None = None) -> None:
+        """Until `stop`; OSError when the address is in use. A `listener` is bound to that address already."""
         server = _HttpServer(
             self._serve,
             keepalive_timeout=IDLE_TIMEOUT,
@@ -285,7 +288,11 @@ class HttpsServer:
         runner = web.ServerRunner(server, shutdown_timeout=SHUTDOWN_TIMEOUT)
         await runner.setup()
         config = self._config
-        site = web.TCPSite(runner, config.address, config.port, ssl_context=tls_context(config), backlog=512)
+        site: web.BaseSite
+        if listener is None:
+            site = web.TCPSite(runner, config.address, config.port, ssl_context=tls_context(config), backlog=512)
+        else:
+            site = web.SockSite(runner, listener, ssl_context=tls_context(config), backlog=512)
         try:
             await site.start()
             on_listening()

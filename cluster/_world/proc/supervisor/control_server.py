@@ -46,7 +46,6 @@ from cluster._base.errors import UsageError
 from cluster._world.held_faults.owners import Client
 from cluster._world.held_faults.service import ABILITIES
 from cluster._world.message_filter import MessageFilter
-from cluster._world.power import PowerCut
 from cluster._world.proc.child import run_event_loop
 from cluster._world.proc.retention import Retention
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
@@ -108,8 +107,7 @@ class Connection(Client):
             self.service.spawn(self.service.end())
 
     def _leave_faults(self) -> None:
-        is_tied = self.owner.is_tied or self.leash == "heal"
-        self.service.held.leave(self, [*self.run_owners.values(), *([self.owner] if is_tied else [])])
+        self.service.held.leave(self, heals=self.leash == "heal")
 
 
 class ControlServer:
@@ -129,8 +127,6 @@ class ControlServer:
             "start": self._start,
             "daemon": lambda c, m: s.daemon(m["name"], m["target"], m["config"]),
             "configure": self._configure,
-            "crash": lambda c, m: held.crash(c.sender(m), m["name"]),
-            "restart": lambda c, m: held.restart(c.sender(m), m["name"], wipe=bool(m.get("wipe"))),
             "ended": lambda c, m: s.wait_ended(m["name"]),
             "evidence": self._evidence,
             "drift": self._drift,
@@ -139,14 +135,9 @@ class ControlServer:
             "guest": self._guest,
             "clear": self._clear,
             "remove": lambda c, m: s.remove(m["name"]),
-            "pause": lambda c, m: held.pause(c.sender(m), m["name"]),
-            "resume": lambda c, m: held.resume(c.sender(m), m["name"]),
-            "poweroff": lambda c, m: held.poweroff(c.sender(m), m["machine"], PowerCut(**m.get("cut") or {})),
             "sync-volumes": lambda c, m: s.fork.call("sync-volumes"),
             "crash-points": lambda c, m: s.crash_points(),
-            "poweron": lambda c, m: held.poweron(c.sender(m), m["machine"]),
             "disable": lambda c, m: s.faults.disable([str(name) for name in m["mechanisms"]]),
-            "skew": self._skew,
             "fault": self._fault,
             "rules": self._rules,
             "join": self._join,
@@ -199,10 +190,6 @@ class ControlServer:
         rules = self.supervisor.faults.build(message["rules"], float(message.get("for") or 0.0))
         silent = await self.held.install(connection.sender(message), rules)
         return {"ids": [rule.id for rule in rules], "silent": silent}
-
-    async def _skew(self, connection: Connection, message: Message) -> None:
-        sender, offset, rate = connection.sender(message), float(message["offset"]), float(message["rate"])
-        await self.held.skew(sender, message["machine"], offset, rate, holds=bool(message.get("holds")))
 
     async def _drift(self, connection: Connection, message: Message) -> None:
         sender, rate = connection.sender(message), float(message["rate"])

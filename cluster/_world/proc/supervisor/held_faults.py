@@ -1,6 +1,6 @@
 """Adds to the record of faults (`cluster/_world/held_faults`) what only processes need.
 
-Stopping and booting a process takes time, clients can be killed, and a fault in the cluster's store outlasts them.
+Stopping and booting a process takes time, and a fault in the cluster's store outlasts all processes.
 """
 
 from __future__ import annotations
@@ -11,8 +11,6 @@ from dataclasses import asdict
 from typing import TypeVar
 
 from cluster._world.held_faults.machines import Machines, Work
-from cluster._world.held_faults.owners import Client, Owner
-from cluster._world.held_faults.record import HeldFault
 from cluster._world.held_faults.service import HeldFaults
 from cluster._world.interface import HostStatus
 from cluster._world.power import PowerCut
@@ -20,7 +18,6 @@ from cluster._world.proc.supervisor.control_protocol import STATES, Message
 from cluster._world.proc.supervisor.registry import HostRecord
 from cluster._world.proc.supervisor.stored_faults import StoredFault, StoredFaults
 from cluster._world.proc.supervisor.supervisor import Supervisor
-from cluster._world.proc.text_log import logger
 
 T = TypeVar("T")
 
@@ -85,12 +82,12 @@ class _Processes:
 
 
 class SupervisedFaults(HeldFaults):
-    """The faults of a cluster of processes. They end with their client, or pass to the healer."""
+    """The faults of a cluster of processes. Those in its store pass to the healer, and outlast the cluster."""
 
     def __init__(self, supervisor: Supervisor, spawn: Callable[[Work], object]) -> None:
         super().__init__(_Processes(supervisor).as_machines(spawn))
-        self._spawn = spawn
         self.stored = StoredFaults(supervisor.layout)
+        self.heal_stored = self.stored.heal
         supervisor.on_change = self._follow
         supervisor.faults.on_expiry = self.rules_expired
         for left in self.stored.load():
@@ -109,31 +106,3 @@ class SupervisedFaults(HeldFaults):
     def _stored_faults_changed(self) -> None:
         stored = (fault for fault in self.record if fault.is_stored)
         self.stored.save([StoredFault(fault.key, fault.type, fault.targets, fault.holder) for fault in stored])
-
-    async def _heal_due(self, fault: HeldFault) -> None:
-        if fault.is_stored and fault.client is None:
-            await self.stored.heal()
-        else:
-            await super()._heal_due(fault)
-
-    def leave(self, client: Client, tied: list[Owner]) -> None:
-        """Notes that a connection has ended, and undoes the faults of those of its owners that end with it."""
-        orphans = [each for each in self.record if each.client is client]
-        for fault in orphans:
-            self._orphan(fault)
-            # A strike that could not undo its fault has been released, and is no longer among `tied`.
-            if fault.owner is not None and (fault.owner.is_tied or fault.owner in tied):
-                fault.is_due = True
-        if tied or orphans:
-            self._spawn(self._clear_up(tied, orphans))
-
-    async def _clear_up(self, owners: list[Owner], orphans: list[HeldFault]) -> None:
-        for owner in owners:
-            for error in await self._release(owner):
-                logger.warning("a fault of a program that has ended could not be undone: %s", error)
-        for fault in orphans:
-            if fault.is_loop:
-                await self._heal_unasked(fault)
-        left = [fault for fault in orphans if fault.is_stored and self.record.get(fault.key)]
-        if any(fault.is_due for fault in left):  # last, because it needs the API
-            await self.stored.heal()

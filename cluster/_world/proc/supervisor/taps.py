@@ -8,8 +8,7 @@ from pathlib import Path
 from cluster._base.errors import UsageError
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.supervisor.broadcast import Broadcaster
-
-MAX_TAPS = 8
+from cluster._world.proc.transport.tap import MAX_TAPS
 
 
 class Taps:

@@ -14,6 +14,8 @@ from cluster._base.framing import encode_frame
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.platform.sockets import nonblocking_unix_socket
 
+MAX_TAPS = 8
+"""So many readers may capture at a time."""
 MAX_BACKLOG = 4 << 20
 """A process keeps this many bytes for a reader that lags."""
 RETRY = 0.005

@@ -1,0 +1,194 @@
+"""time: stops the time of a simulated cluster, sets its speed, steps it, and goes back."""
+
+from __future__ import annotations
+
+import math
+import re
+import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import asdict
+from pathlib import Path
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._base.units import parse_duration
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.session import command
+from cluster._library.connection.session import Session
+from cluster._library.notices import notice
+from cluster._library.simulation.control import STEP_LIMIT, TimeControl, TimeState
+
+
+class _TimeGroup(click.Group):
+    """Without a word, it shows the time."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        is_bare = not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names)
+        return super().parse_args(ctx, ["show", *args] if is_bare else args)
+
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return list(self.commands)
+
+
+@click.group("time", cls=_TimeGroup)
+def time_command() -> None:
+    """Control the time of a simulated cluster, which `up --world sim` starts.
+
+    \b
+    time stop                       stop it; looking at it then moves nothing
+    time run 60                     let a minute pass in each second
+    time step --kind 'raft.*vote*'  go to the next message of an election
+    time back 30s                   go back, and choose otherwise"""
+
+
+@asynccontextmanager
+async def _control(cluster: str) -> AsyncIterator[TimeControl]:
+    async with Session(cluster, observer=True, time="real") as session:
+        yield TimeControl(session)
+
+
+def _print(cluster: str, state: TimeState, output: str, more: str = "") -> int:
+    if output == "json":
+        print(out.to_json({**asdict(state), "speed": "max" if state.speed == math.inf else state.speed}))
+    else:
+        print(*state.events, f"cluster {cluster!r} is {state}{more}", sep="\n", flush=True)
+    if state.problem:
+        notice(f"warning: {state.problem}")
+    return 0
+
+
+@time_command.command("show")
+@out.as_json
+@command
+async def show_command(cluster: str, output: str) -> int:
+    """Show the time, the speed, the seed and the digest of all that has happened."""
+    async with _control(cluster) as control:
+        state = await control.state()
+    return _print(cluster, state, output, f"\nseed {state.seed}, digest {state.digest}")
+
+
+@time_command.command("stop")
+@out.as_json
+@command
+async def stop_command(cluster: str, output: str) -> int:
+    """Stop the time. A command that needs time to pass then moves it only as far as it needs."""
+    async with _control(cluster) as control:
+        return _print(cluster, await control.stop(), output)
+
+
+@time_command.command("run")
+@click.argument("speed", required=False)
+@out.as_json
+@command
+async def run_command(speed: str | None, cluster: str, output: str) -> int:
+    """Let the time go on, at SPEED times real time: from 0.001 on, or `max`.
+
+    Without SPEED, it has the speed that it had before."""
+    async with _control(cluster) as control:
+        return _print(cluster, await control.run(speed), output)
+
+
+@time_command.command("step")
+@click.argument("to", default="message", metavar="[message|decision|DURATION]")
+@click.option("--kind", "kinds", default="", help="Only messages of these kinds, such as raft.vote or 'lease.*'.")
+@click.option("--component", "hosts", default="", help="Only those of these hosts, such as store-0 or 'kubelet-*'.")
+@out.as_json
+@command
+async def step_command(to: str, kinds: str, hosts: str, cluster: str, output: str) -> int:
+    """Go to the next message that arrives, to the next decision, or on by a duration, and stop there."""
+    async with _control(cluster) as control:
+        patterns = (text.replace(",", " ").split() for text in (kinds, hosts))
+        return _print(cluster, await control.step(to, *patterns), output)
+
+
+@time_command.command("until")
+@click.argument("condition", nargs=-1, required=True)
+@click.option(
+    "--within", default=f"{STEP_LIMIT / 60:g}m", show_default=True, help="Give up after so much cluster time."
+)
+@out.as_json
+@command
+async def until_command(condition: tuple[str, ...], within: str, cluster: str, output: str) -> int:
+    """Run as fast as it goes until a condition of scenarios holds, and stop there.
+
+    \b
+    time until node worker-1 is NotReady
+
+    Exit status 1 if it does not hold in time."""
+    from cluster._library.connection.running_cluster import run_until  # a slow import that a step does without
+
+    limit = parse_duration(within, place="--within")
+    async with Session(cluster, observer=True, time="real") as session:
+        control = TimeControl(session)
+        await run_until(session, " ".join(condition), limit)
+        return _print(cluster, await control.state(), output)
+
+
+@time_command.command("back")
+@click.argument("duration", required=False)
+@click.option("--to", help="The time to go back to, such as 12.5s.")
+@out.as_json
+@command
+async def back_command(duration: str | None, to: str | None, cluster: str, output: str) -> int:
+    """Go back by DURATION, or else to the moment before your latest fault or write, and stop there.
+
+    All that was done since then is undone. `time compare` and `time redo` still know it."""
+    async with _control(cluster) as control:
+        return _print(cluster, await control.back(duration, to), output)
+
+
+@time_command.command("compare")
+@out.as_json
+@command
+async def compare_command(cluster: str, output: str) -> int:
+    """Stop the time, and compare the present outcome with the one that `time back` has left."""
+    async with _control(cluster) as control:
+        found = await control.compare()
+    print(out.to_json({**asdict(found), "differences": found.differences}) if output == "json" else found)
+    return 0
+
+
+@time_command.command("redo")
+@out.as_json
+@command
+async def redo_command(cluster: str, output: str) -> int:
+    """Return to the outcome that `time back` has left, by repeating its inputs. A second redo switches again."""
+    async with _control(cluster) as control:
+        return _print(cluster, await control.redo(), output)
+
+
+@time_command.command("log")
+@out.as_json
+@command
+async def log_command(cluster: str, output: str) -> int:
+    """List the faults and writes of the cluster's users, with their times."""
+    async with _control(cluster) as control:
+        actions = await control.actions()
+    if output == "json":
+        print(out.to_json([{"time": each.since, "text": each.text, "until": each.ended} for each in actions]))
+    elif actions:
+        print(*actions, sep="\n")
+    else:
+        print("no fault or write so far", file=sys.stderr)
+    return 0
+
+
+@time_command.command("save")
+@click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
+@command
+async def save_command(file: Path, cluster: str) -> int:
+    """Write the faults and writes so far into a new scenario FILE."""
+    async with _control(cluster) as control:
+        text = await control.scenario(re.sub("[^a-z0-9]+", "-", file.stem.lower()).strip("-")[:60] or "my-scenario")
+    try:
+        with file.open("x", encoding="utf-8") as new:
+            new.write(text)
+    except FileExistsError:
+        raise UsageError("the file exists already", place=str(file), remedy="choose another name") from None
+    print(f"wrote {file}")
+    for line in text.splitlines():
+        if line.startswith("# "):
+            notice(line.removeprefix("# "))
+    return 0

@@ -1,0 +1,23 @@
+"""A simulated cluster that stays up, in one process, and whose time is its user's (`up --world sim`).
+
+That process speaks the supervisor's protocol on the same socket, and writes the same journals and logs. So a `Session`
+reaches it as it reaches a cluster of processes, and nothing above the session is written twice.
+
+All that reaches the simulation from outside is an *input*, also a message that only reads. It is logged with its time
+and applied between two instants, so the seed and the log repeat the cluster exactly. Going back is such a repetition.
+
+A program that uses the cluster has its timers on the cluster's clock. Time stands still while the program reacts, so
+an experiment gives the same result at any speed. A stopped cluster moves only while a program *drives* it.
+
+    files.py        what such a cluster has in its folder
+    launch.py       starts and ends its process
+    input_log.py    the log of inputs
+    server          that process
+    client          what a program that uses the cluster holds
+    control.py      stops the time, steps, and goes back: for the command, the page and Python
+    actions.py      what its users have done
+    scenario.py     writes that as a scenario
+    noting.py       adds the library's faults and changes to those actions
+    writes.py       describes a user's write as such an action
+    outcomes.py     compares where two sequences of inputs have led
+"""

@@ -1,0 +1,133 @@
+"""The `World` of a simulated cluster that another process runs."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from operator import itemgetter
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._library.simulation.client.bus import NoStreams, RemoteBus, RemoteClock
+from cluster._library.simulation.client.clock import on_clock, present_clock
+from cluster._library.simulation.client.disk import RemoteDisk
+from cluster._library.simulation.client.link import Link
+from cluster._library.simulation.client.user_requests import USER_HOSTS, Call, UserRequests
+from cluster._library.simulation.files import seconds_text
+from cluster._world.held_faults.owners import origin
+from cluster._world.host import Address, Envelope, Host, Refusal
+from cluster._world.journal import Record
+from cluster._world.proc.supervisor.control_protocol import Message
+from cluster._world.proc.world import ProcWorld
+
+
+class SimulatedWorld(ProcWorld):
+    """It sends the supervisor's operations to the simulation. Tasks that use it have to be `in_cluster_time`."""
+
+    def __init__(self, directory: Path | str) -> None:
+        super().__init__(directory)
+        self.link = Link(self.layout, self._take)
+        self.latest_call = Call(0.0)
+        self._facts: Mapping[str, Any] = {}
+        self._buses: dict[Address, RemoteBus] = {}
+        self._names = itertools.count()
+
+    @classmethod
+    async def connect(cls, directory: Path | str) -> SimulatedWorld:
+        """Raises UsageError if it is not up. While the cluster goes back, this waits."""
+        world = cls(directory)
+        try:
+            world._facts = await world.link.open()
+            world.time_origin = world._facts["epoch"]
+        except BaseException:
+            world.link.close()
+            raise
+        return world
+
+    async def close(self) -> None:
+        """Its hosts leave with the connection."""
+        self._buses.clear()
+        self.link.close()
+
+    async def call(self, op: str, **fields: Any) -> Any:
+        return await self.link.call(op, **(fields | dict(origin())))
+
+    def is_connected(self) -> bool:
+        return not self.link.is_lost
+
+    def has_lost_supervisor(self) -> bool:
+        return self.link.is_lost
+
+    def unique(self, name: str) -> Address:
+        """The name does not depend on the process, so the same commands leave the same journal."""
+        return f"{name}-{self._facts['seat']}-{next(self._names)}"
+
+    # ── time ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+    @contextmanager
+    def in_cluster_time(self, *, drives: bool = True) -> Iterator[None]:
+        with on_clock(self.link), self.link.driving(int(drives)):
+            self.latest_call = Call(self.link.now())
+            yield
+
+    @contextmanager
+    def following(self) -> Iterator[None]:
+        with self.link.driving(-1):
+            yield
+
+    def time(self) -> float:
+        return self.link.now() if present_clock() is self.link else self.link.peek()
+
+    def describe_stop(self, began: float) -> str:
+        """Says that the cluster is stopped, and how far it has moved since that time. Returns "" if it runs."""
+        now = self.link.peek()
+        if not self.link.is_stopped or self.link.is_lost:
+            return ""
+        span = f"{now - began:.1f} s" if now - began >= 1 else f"{1000 * (now - began):.1f} ms"
+        moved = f"has moved by {span}, and " if now > began else ""
+        return f"the cluster's time {moved}is stopped at {seconds_text(now)}"
+
+    async def journal(self) -> Sequence[Record]:
+        """Returns the records in the order of their times, as any simulated run has them."""
+        return sorted(await super().journal(), key=itemgetter(0))
+
+    # ── hosts of this program ────────────────────────────────────────────────────────────────────────────────
+
+    async def join(self, name: Address, machine: str) -> Host:
+        boot = (await self.call("join", name=name, machine=machine))["boot"]
+        requests = UserRequests(self.link, lambda: self.latest_call) if name.startswith(USER_HOSTS) else None
+        bus = self._buses[name] = RemoteBus(self.link, name, boot, requests)
+        clock, rng = RemoteClock(self.link, self.time_origin), Random(f"{self._facts['seed']}/{name}/{boot}")
+        return Host(
+            name, machine, boot, clock, rng, bus, RemoteDisk(self.layout, name), NoStreams(), bus.note, ports=bus
+        )
+
+    async def leave(self, name: Address) -> None:
+        if self._buses.pop(name, None) is None:
+            raise UsageError(f"no host {name!r} has joined from here")
+        if not self.link.is_lost:
+            await self.call("leave", name=name)
+
+    def _take(self, message: Message) -> None:
+        if "deliver" in message:
+            envelope = Envelope(*message["deliver"])
+            if bus := self._buses.get(envelope.dst):
+                bus.deliver(envelope)
+        elif "refusal" in message and (bus := self._buses.get(message["host"])):
+            bus.refused(Refusal(*message["refusal"]))
+
+    # ── what the log of inputs is to keep ────────────────────────────────────────────────────────────────────
+
+    def note_fault(self, event: str, data: Mapping[str, Any]) -> None:
+        self.link.send({"op": "note-fault", "event": event, "data": dict(data)})
+
+    def note_action(self, action: Mapping[str, Any]) -> None:
+        """Takes the fields of `actions.Action`, apart from `began`."""
+        self.link.send({"op": "action", "action": {**action, "began": self.latest_call.began_acting(action["since"])}})
+
+    def note_spec(self, data: bytes) -> None:
+        """Takes the new content of the cluster's file, which going back has to restore."""
+        self.link.send({"op": "spec", "data": data})

@@ -1,0 +1,66 @@
+"""What a simulated cluster has in its folder besides the files of any cluster. None of it outlasts `down`."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+SETTINGS = "simulation.json"
+"""It has the fields of `Settings`, and marks the folder as that of a simulated cluster."""
+INPUTS, OTHER_INPUTS = "inputs", "inputs.other"
+"""The log of inputs, and the one that going back has left behind."""
+OTHER_OUTCOME = "outcome.other.json"
+CHECKPOINTS = "checkpoints"
+
+
+@dataclass(frozen=True, slots=True)
+class Endpoint:
+    """Where kubectl reaches the apiserver `server`, or without a name whichever is ready."""
+
+    address: str
+    port: int
+    server: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """`keepalive` is that of the cluster's streams, and `run_command` is `capstan time run` as its user types that.
+    `group` is the ID of the group that all its processes are in."""
+
+    seed: int
+    keepalive: float
+    run_command: str
+    log_level: str = "info"
+    endpoints: tuple[Endpoint, ...] = ()
+    group: int = 0
+
+
+def seconds_text(time: float) -> str:
+    """It is rounded down, so that going back to the time that is shown undoes what has happened then."""
+    return f"{math.floor(time * 1000 + 1e-6) / 1000:.3f} s"
+
+
+def is_simulated(where: Path) -> bool:
+    return (where / SETTINGS).exists()
+
+
+class SimulatedTime(NamedTuple):
+    """Journals have the `seconds` since the cluster's start. Logs and objects have the `wall` time."""
+
+    seconds: float
+    wall: float
+
+
+def simulated_time(where: Path) -> SimulatedTime | None:
+    """Returns a simulated cluster's time, once all that it has recorded is in its files.
+
+    Returns None for any other cluster, and for one that has ended."""
+    from cluster._world.proc.layout import Layout
+    from cluster._world.proc.supervisor.control_protocol import call_blocking
+
+    if not is_simulated(where) or not (layout := Layout.of(where)).is_up():
+        return None
+    answer = call_blocking(layout.control, "time", flush=True)
+    return SimulatedTime(answer["now"], answer["epoch"] + answer["now"])

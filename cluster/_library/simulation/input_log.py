@@ -1,0 +1,41 @@
+"""The log of all that has reached a simulation from outside, as frames of msgpack."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from cluster._base.framing import FrameBuffer, encode_frame
+from cluster._world.wire import pack, unpack
+
+_CHUNK = 1 << 20
+
+
+class Input(NamedTuple):
+    """`sender` is the number of a connection. `digest` is that of the journal before the input, by which a repetition
+    notices that it has gone another way."""
+
+    time: float
+    sender: int
+    message: dict[str, Any]
+    digest: str
+
+
+def encode(entry: Input) -> bytes:
+    return encode_frame(pack(tuple(entry)))
+
+
+def read(path: Path, offset: int = 0, *, containing: bytes = b"") -> Iterator[Input]:
+    """Yields the inputs from a byte offset on. Those that lack `containing` are not even decoded."""
+    frames = FrameBuffer()
+    while data := _chunk(path, offset):
+        offset += len(data)
+        yield from (Input(*unpack(payload)) for payload in frames.feed(data) if containing in payload)
+
+
+def _chunk(path: Path, offset: int) -> bytes:
+    """The file is not kept open, because a checkpoint may close all descriptors between two inputs."""
+    with path.open("rb") as file:
+        file.seek(offset)
+        return file.read(_CHUNK)

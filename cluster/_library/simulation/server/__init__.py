@@ -1,0 +1,16 @@
+"""The process of a simulated cluster. The first three modules know neither files, sockets nor the real clock.
+
+simulation      the world, and what each input does to it
+status          answers the questions that change nothing
+balancer        passes kubectl's requests to an apiserver, from inside the simulation
+pacing          decides how far time may go
+steps           finds the next message or decision
+recorder        writes the journals and logs, and keeps the digest
+timeline        one simulation with its inputs and files, and their repetition
+checkpoints     frozen copies of the process, from which a repetition can begin
+control_server  the control socket, and the turns in which time passes
+api_ports       the ports for kubectl
+gateway         HTTPS on those ports
+taps            copies of messages for their readers
+process         serves one timeline after the other
+"""

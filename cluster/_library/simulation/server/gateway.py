@@ -1,0 +1,226 @@
+"""Serves HTTPS for kubectl, and turns each request into inputs of the simulation.
+
+A stopped cluster answers a read from an apiserver's cache, which takes no time. For any other request it moves until
+the answer is there. That includes the watch of a kubectl that waits for something, as `kubectl delete` does.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._kubernetes.apiserver.config import HttpsConfig
+from cluster._kubernetes.apiserver.rest import over_bus
+from cluster._kubernetes.apiserver.rest.http_messages import (
+    ByteConnection,
+    ByteTunnel,
+    ChannelConnection,
+    ChannelSession,
+    HttpAnswer,
+    HttpRequest,
+    HttpResponse,
+    StreamingResponse,
+    error_response,
+    warning_headers,
+)
+from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
+from cluster._kubernetes.apiserver.rest.server import HttpsServer
+from cluster._library.simulation import writes
+from cluster._library.simulation.files import Endpoint, Settings
+from cluster._library.simulation.server.control_server import ControlServer
+from cluster._world.proc.supervisor.control_protocol import Message
+
+_WAITING_COMMANDS = ("kubectl delete", "kubectl wait", "kubectl rollout status", "kubectl replace", "kubectl run")
+LONGEST_WAIT = 600.0
+"""Simulated seconds that a stopped cluster moves at most for one watch."""
+_REACTION = 0.1
+"""Real seconds that kubectl gets to close its watch after an event."""
+_POLL = 1.0
+"""Seconds between two looks of `kubectl drain` at a pod."""
+_VERBS = {"POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
+
+
+class _Exchange:
+    """One request inside the simulation. Closing it ends the request there."""
+
+    def __init__(self, server: ControlServer, message: Message) -> None:
+        self._server = server
+        self._number = server.new_number()
+        self._outputs: asyncio.Queue[Message] = asyncio.Queue()
+        self._began, self._stops = server.simulation.now, server.pace.stops
+        server.readers[self._number] = self._take
+        server.pace.requests.add(self._number)
+        try:
+            server.submit(self._number, message)
+        except UsageError as error:
+            self._take({"end": StatusError("InternalError", str(error)).to_body()})
+
+    def _take(self, output: Message) -> None:
+        # At once, so that a stopped cluster does not move beyond this instant.
+        self._server.pace.requests.discard(self._number)
+        self._outputs.put_nowait(output)
+
+    async def next(self, *, moves: bool, pause: float = 0.0) -> Message:
+        """Returns the next output. If it `moves`, a stopped cluster does so after `pause` real seconds."""
+        is_in_time = self._server.simulation.now < self._began + LONGEST_WAIT
+        moves = moves and is_in_time and self._stops == self._server.pace.stops and self._outputs.empty()
+        timer = asyncio.get_running_loop().call_later(pause, self._move) if moves else None
+        try:
+            return await self._outputs.get()
+        finally:
+            if timer is not None:
+                timer.cancel()
+
+    def _move(self) -> None:
+        self._server.pace.requests.add(self._number)
+        self._server.wake()
+
+    async def parts(self, *, moves: bool, pause: float = 0.0) -> AsyncIterator[tuple[int, bytes]]:
+        """Yields the rest of the answer. One that breaks off ends early, as a connection would."""
+        while "part" in (output := await self.next(moves=moves, pause=pause)):
+            yield output["part"][0], output["part"][1]
+
+    def send(self, message: tuple[int, bytes] | None) -> None:
+        self.submit({"op": "http-input", "input": message})
+
+    def submit(self, message: Message) -> None:
+        with suppress(UsageError):
+            self._server.submit(self._number, message)
+
+    def close(self) -> None:
+        self._server.pace.requests.discard(self._number)
+        self._server.readers.pop(self._number, None)
+        if self._number in self._server.simulation.programs:
+            self.submit({"op": "closed"})
+
+
+class _Handlers:
+    """Stands where an apiserver's own handlers would."""
+
+    def __init__(self, server: ControlServer, apiserver: str, settings: Settings) -> None:
+        self._server = server
+        self._fields = {"op": "http", "server": apiserver, "keepalive": settings.keepalive}
+        text = f"the cluster's time is stopped; `{settings.run_command}` lets it go on"
+        self._warning = warning_headers([text])["Warning"]
+
+    async def handle(self, http: HttpRequest) -> HttpAnswer:
+        self._server.catch_up()
+        state = self._server.state()
+        polls = state["stopped"] and _command_of(http) == "kubectl drain" and "/pods/" in http.path
+        request = over_bus.request_body(_from_cache(http) if state["cached"] and not polls else http)
+        exchange = _Exchange(self._server, {**self._fields, "request": request, "delay": _POLL if polls else 0.0})
+        try:
+            first = await exchange.next(moves=False)
+            if "head" not in first:
+                exchange.close()
+                return error_response(_failure(first["end"], http))
+            if first["head"]["form"] != over_bus.RESPONSE:
+                return _long_answer(first["head"], exchange, http)
+            body = b"".join([data async for _, data in exchange.parts(moves=True)])
+            answer = self._response(first["head"], body)
+            if action := _action(http, first["head"], answer, state["now"]):
+                exchange.submit({"op": "action", "action": action})
+        except BaseException:
+            exchange.close()
+            raise
+        exchange.close()
+        return answer
+
+    def _response(self, head: Mapping[str, Any], body: bytes) -> HttpResponse:
+        headers = dict(head["headers"])
+        if self._server.pace.is_stopped and "resource" in head:
+            headers["Warning"] = ", ".join(filter(None, (headers.get("Warning"), self._warning)))
+        return HttpResponse(head["status"], body, head["type"], headers)
+
+
+def _command_of(http: HttpRequest) -> str:
+    return http.headers.get("kubectl-command", "")
+
+
+def _from_cache(http: HttpRequest) -> HttpRequest:
+    if http.method != "GET" or http.query.get("resourceVersion") or http.query.get("continue"):
+        return http
+    return replace(http, query={**http.query, "resourceVersion": "0"})
+
+
+def _failure(body: Mapping[str, Any] | None, http: HttpRequest) -> StatusError:
+    error = StatusError.from_body(body or {"reason": "InternalError", "message": "the apiserver gave no answer"})
+    if error.reason != "StreamBroken":
+        return error
+    return StatusError("ServiceUnavailable" if http.method == "GET" else "Timeout", error.message)
+
+
+def _action(http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse, since: float) -> Message | None:
+    if http.method not in _VERBS or "resource" not in head or answer.status >= 300 or http.query.get("dryRun"):
+        return None
+    kind, namespace, name, subresource = head["resource"]
+    try:
+        result = head.get("evicted") or decode_body(answer.body, answer.content_type)
+    except StatusError:
+        result = None
+    write = writes.Write(_VERBS[http.method], kind, namespace, name, subresource, result)
+    return writes.action_of(write, since, since)
+
+
+def _long_answer(head: Mapping[str, Any], exchange: _Exchange, http: HttpRequest) -> HttpAnswer:
+    if head["form"] == over_bus.CHANNELS:
+        return ChannelSession(head["protocol"], partial(_run_session, exchange))
+    if head["form"] == over_bus.TUNNEL:
+        return ByteTunnel(head["protocol"], partial(_run_tunnel, exchange))
+    is_endless = any(http.query.get(name, "") in ("true", "1") for name in ("watch", "follow"))
+    moves = not is_endless or _command_of(http) in _WAITING_COMMANDS
+
+    async def run(write: Callable[[bytes], None]) -> None:
+        try:
+            async for _, data in exchange.parts(moves=moves, pause=_REACTION if is_endless else 0.0):
+                write(data)
+        finally:
+            exchange.close()
+
+    return StreamingResponse(head["type"], run, head["protocol"])
+
+
+async def _run_session(exchange: _Exchange, client: ChannelConnection) -> None:
+    await _relay(exchange, client.receive, client.send, moves=True)
+
+
+async def _run_tunnel(exchange: _Exchange, client: ByteConnection) -> None:
+    async def receive() -> tuple[int, bytes] | None:
+        data = await client.receive()
+        return None if data is None else (0, data)
+
+    await _relay(exchange, receive, lambda channel, data: client.send(data), moves=False)
+
+
+async def _relay(
+    exchange: _Exchange,
+    receive: Callable[[], Awaitable[tuple[int, bytes] | None]],
+    send: Callable[[int, bytes], Awaitable[None]],
+    *,
+    moves: bool,
+) -> None:
+    async def pass_input() -> None:
+        while message := await receive():
+            exchange.send(message)
+        exchange.send(None)
+
+    passing = asyncio.create_task(pass_input())
+    try:
+        async for channel, data in exchange.parts(moves=moves):
+            await send(channel, data)
+    finally:
+        passing.cancel()
+        exchange.close()
+
+
+async def serve_https(server: ControlServer, settings: Settings, endpoint: Endpoint, listener: socket.socket) -> None:
+    pki, name = server.layout.root / "pki", endpoint.server or "apiserver-0"
+    config = HttpsConfig(endpoint.address, endpoint.port, f"{pki}/{name}.crt", f"{pki}/{name}.key", f"{pki}/ca.crt")
+    with listener:
+        await HttpsServer(config, _Handlers(server, endpoint.server, settings)).run(listener=listener)

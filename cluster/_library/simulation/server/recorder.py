@@ -1,0 +1,120 @@
+"""Writes a simulation's records into the files that a cluster of processes has, and keeps their digest."""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+import os
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+from cluster._world.journal import DELIVER, DROP, RAFT, SEND, Record, frame
+from cluster._world.journal_text import describe, level_of, timestamp
+from cluster._world.proc.journal import Journal
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.reason_files import FAULTS, ReasonFile
+from cluster._world.proc.retention import Retention, clear_old
+from cluster._world.proc.text_log import MAX_BYTES
+from cluster._world.sim.host import EPOCH
+from cluster._world.wire import pack
+
+FOLDERS = ("journal", "log", "reasons")
+JOURNAL_FILE_BYTES = 8_000_000
+_OF_MESSAGES = frozenset((SEND, DELIVER, DROP, RAFT))
+_BATCH = 256
+_MOST_UNWRITTEN = 1000
+"""Records. The more memory they pass through, the less of it stays shared with the checkpoints."""
+
+
+class Recorder:
+    def __init__(self, layout: Layout, log_level: str) -> None:
+        self._layout = layout
+        self._level = logging.getLevelNamesMapping()[log_level.upper()]
+        self._journals: dict[str, Journal] = {}
+        self._boots: dict[str, int] = {}
+        self._lines: defaultdict[str, list[str]] = defaultdict(list)
+        self._faults = ReasonFile(layout.reasons / FAULTS)
+        self._hash = hashlib.blake2b(digest_size=16)
+        self._undigested: list[Record] = []
+        self._unwritten = 0
+        self.error = ""
+        """Why records have been lost."""
+
+    def digest(self) -> str:
+        """Returns the digest of all records so far, which does not depend on how they were handed over."""
+        whole = self._hash.copy()
+        whole.update(pack(self._undigested))
+        return whole.hexdigest()
+
+    def add(self, records: Sequence[Record]) -> None:
+        self._add_to_digest(records)
+        journals, boots = self._journals, self._boots
+        for record in records:
+            if record[3] > boots.get(record[2], -1):
+                self._begin_boot(record[2], record[3])
+            if record[4] in _OF_MESSAGES:
+                journals[record[2]].add(record)
+            else:
+                self._add_note(record)
+        self._unwritten += len(records)
+        if self._unwritten > _MOST_UNWRITTEN:
+            self.flush()
+
+    def _add_to_digest(self, records: Sequence[Record]) -> None:
+        waiting = self._undigested
+        waiting += records
+        whole = len(waiting) - len(waiting) % _BATCH
+        for at in range(0, whole, _BATCH):
+            self._hash.update(pack(waiting[at : at + _BATCH]))
+        del waiting[:whole]
+
+    def _begin_boot(self, host: str, boot: int) -> None:
+        if earlier := self._journals.get(host):
+            earlier.close()
+        path, reasons = self._layout.journal(host, boot), ReasonFile(self._layout.reasons / host)
+        self._journals[host] = Journal(
+            path, cap=JOURNAL_FILE_BYTES, numbered=True, on_error=self._lose, reasons=reasons
+        )
+        self._boots[host] = boot
+
+    def _lose(self, error: str) -> None:
+        self.error = error
+
+    def _add_note(self, note: Record) -> None:
+        time, lamport, host, boot, event, data = note
+        self._journals[host].note((time, lamport, host, boot), event, data)
+        if (level := level_of(event, data)) >= self._level:
+            head = f"{timestamp(EPOCH + time)} {logging.getLevelName(level):<7} {host}"
+            self._lines[host].append(f"{head} {describe(event, data)}\n")
+
+    def add_fault_notes(self, notes: Sequence[Record]) -> None:
+        if notes:
+            with suppress(OSError):  # faults must still be healed on a full disk
+                self._faults.append(b"".join(map(frame, notes)), notes[0][0])
+
+    def flush(self) -> None:
+        self._unwritten = 0
+        for journal in self._journals.values():
+            journal.flush()
+        while self._lines:
+            with suppress(OSError):
+                self._write_log(*self._lines.popitem())
+
+    def _write_log(self, host: str, lines: Sequence[str]) -> None:
+        path = self._layout.log(host)
+        with path.open("a", encoding="utf-8", errors="backslashreplace") as log:
+            log.writelines(lines)
+            is_full = log.tell() > MAX_BYTES
+        if is_full:
+            os.replace(path, f"{path}.1")
+
+    def close_files(self) -> None:
+        """They are opened again when there is something to write."""
+        self.flush()
+        for journal in self._journals.values():
+            journal.close()
+
+    def clear_old(self, live: Mapping[str, int], limits: Retention) -> None:
+        with suppress(OSError):
+            clear_old(self._layout, live, limits)

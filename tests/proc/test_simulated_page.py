@@ -1,0 +1,53 @@
+"""The live page on a simulated cluster: its controls of the time, in a headless Chromium."""
+
+import pytest
+
+from cluster._experiments.scenario import files
+from tests.proc.harness import PATIENCE, until
+from tests.proc.test_simulated_cluster import now, simulated
+from tests.proc.test_ui import Tab, serving
+
+pytestmark = pytest.mark.proc
+
+
+def test_a_cut_is_stepped_taken_back_and_compared(tmp_path):
+    with simulated(tmp_path) as shell, serving(shell) as ui, Tab(tmp_path / "profile", PATIENCE) as tab:
+        tab.size(1366, 768)
+        tab.open(ui.next_address(), "document.querySelector('.map-machine.is-leader')")
+        tab.sees(".headline", "This cluster is simulated")
+        tab.press("#time-second")
+        tab.sees("#notice", "time step 1s")
+        began = now(shell)
+        tab.press("#cut-leader")
+        tab.sees("#notice", "strike 'isolate: master-")
+        ((machine, *_),) = ui.broken()
+        tab.press("#time-decision")
+        tab.sees("#notice", "time step decision")
+        tab.type("#time-until", f"leader:store is not {machine.replace('master', 'store')}")
+        tab.ask("document.querySelector('#time-until').form.requestSubmit()")
+        tab.sees("#notice", "time until")
+        tab.sees("#headline", f"{machine} is cut off. store-")
+
+        tab.press("#events button.time")  # the latest event
+        tab.press("#time-back")
+        tab.sees("#time-redo")
+        assert began < now(shell) < began + 2
+        assert ui.broken()  # going back has ended the page's connection, and not its fault
+        tab.press("#time-undo")
+        until(lambda: not ui.broken())
+        tab.sees("#time-now", f"{began:.3f} s")
+        tab.until("!document.querySelector('#events').textContent.includes('isolate')")
+        tab.until("document.querySelectorAll('#events .tag-election').length === 1")
+        tab.press("#time-compare")
+        tab.sees("#comparison", f"isolate {machine}")
+        tab.key("Escape")
+        tab.press("#time-redo")
+        tab.sees("#heal-all", "(1)")
+        tab.press("#time-save")
+        tab.sees("#notice", "my-scenario.yaml")
+        assert [step.action for step in files.load(tmp_path / "my-scenario.yaml").timeline] == ["moveLeader", "isolate"]
+        tab.type("#time-speed", "max")
+        until(lambda: not ui.broken())  # its 30 seconds are over
+        tab.press("#time-stop")
+        tab.sees("#time-run")
+        assert tab.errors == []
