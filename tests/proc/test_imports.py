@@ -93,6 +93,16 @@ def test_a_planted_import_of_the_world_of_processes_is_found(planted):
     assert planted in needless(loaded_by(f"import {planted}"))
 
 
+def test_short_commands_and_the_fork_server_do_without_psutil():
+    program = """
+import cluster._world.proc.__main__
+from cluster._entrances.cli.main import cli
+for name in ("get", "status", "why", "down"):
+    assert cli.get_command(None, name)
+"""
+    assert "psutil" not in loaded_by(program)
+
+
 def test_the_names_of_unused_modules_exist():
     assert loaded_by(f"for name in {(*FOR_PROCESSES, *FOR_LATER)}: __import__(name)")
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 _OPEN_MAX = 10_240
+_STATES = {b"R": "running", b"D": "disk-sleep", b"T": "stopped", b"t": "stopped", b"Z": "zombie", b"X": "zombie"}
 _PR_SET_PDEATHSIG, _PR_SET_NAME, _PR_SET_CHILD_SUBREAPER = 1, 15, 36
 _libc = ctypes.CDLL(None, use_errno=True) if IS_LINUX else None
 
@@ -109,13 +110,26 @@ def _ask(pid: int, question: Callable[[psutil.Process], T], unknown: T) -> T:
 
 
 def state_of(pid: int) -> str:
-    """Returns psutil's word for its state, such as "running", or "" if there is no such process."""
-    return _ask(pid, lambda process: str(process.status()), "")
+    """Returns psutil's word for its state, such as "running", or "" if that is unknown."""
+    if IS_LINUX:  # asked about every host for each directive, which takes psutil twice as long
+        try:
+            text = Path(f"/proc/{pid}/stat").read_bytes()
+        except (FileNotFoundError, ProcessLookupError):
+            return ""
+        return _STATES.get(text.rpartition(b") ")[2][:1], "sleeping")
+    import psutil
+
+    try:
+        return str(psutil.Process(pid).status()) if pid > 0 else ""
+    except psutil.ZombieProcess:
+        return "zombie"
+    except psutil_errors():
+        return ""
 
 
 def is_stopped(pid: int) -> bool:
     """Whether it is paused (SIGSTOP). False if it has ended."""
-    return state_of(pid) in ("stopped", "tracing-stop")
+    return state_of(pid) == "stopped"
 
 
 def is_alive(pid: int) -> bool:
@@ -126,7 +140,7 @@ def is_alive(pid: int) -> bool:
         return False
     except PermissionError:
         return True
-    return state_of(pid) not in ("", "zombie", "dead")
+    return state_of(pid) != "zombie"
 
 
 def parent_of(pid: int) -> int:

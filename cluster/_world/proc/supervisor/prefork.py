@@ -27,7 +27,8 @@ PYTHON = (sys.executable, "-P", f"-Xutf8={sys.flags.utf8_mode}")
 def environment(cores: str) -> dict[str, str]:
     """Returns the variables of a cluster's first process."""
     root = str(Path(cluster.__file__).absolute().parents[1])
-    path = os.pathsep.join(p for p in (root, os.environ.get("PYTHONPATH", "")) if p)
+    given = filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))
+    path = os.pathsep.join([root, *map(os.path.abspath, given)])  # the processes work in another folder
     return {**os.environ, **({compiled.VARIABLE: cores} if cores else compiled.environment()), "PYTHONPATH": path}
 
 
