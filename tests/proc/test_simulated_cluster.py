@@ -7,14 +7,18 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
-from contextlib import contextmanager
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from random import Random
 
 import pytest
 
 import capstan
+from cluster._base.errors import UsageError
 from cluster._entrances.gym import state as gym_state
 from cluster._experiments.scenario import files
 from cluster._library.simulation.files import SETTINGS
@@ -148,6 +152,31 @@ def test_a_watch_waits_for_the_time_and_a_stop_holds_a_command_in_progress(shell
             strike.end()
     (*_, struck) = shell.data("time", "log")
     assert struck["until"] - struck["time"] == pytest.approx(10.0)
+
+
+def test_a_connection_that_comes_while_it_goes_back_is_served_or_ended(shell):
+    endpoint = json.loads((shell.home / SETTINGS).read_text())["endpoints"][0]
+    kubectl(shell, "get", "nodes")
+
+    def ask_at_the_port():
+        with socket.create_connection((endpoint["address"], endpoint["port"]), PATIENCE) as connection:
+            connection.sendall(b"no TLS, which a server refuses at once")
+            connection.recv(1)
+
+    def ask_again_and_again(ask):
+        while not is_over.is_set():
+            with suppress(UsageError, ConnectionError):
+                ask()
+
+    is_over = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        asking = [pool.submit(ask_again_and_again, ask) for ask in (lambda: now(shell), ask_at_the_port) * 2]
+        try:
+            for _ in range(3):
+                shell.run("time", "back", "--to", f"{shell.began}s")
+        finally:
+            is_over.set()
+    assert [each.exception() for each in asking] == [None] * 4
 
 
 def test_going_back_undoes_all_and_the_two_outcomes_can_be_compared_and_kept(shell):

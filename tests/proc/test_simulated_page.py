@@ -34,8 +34,8 @@ def test_a_cut_is_stepped_taken_back_and_compared(tmp_path):
         assert began < now(shell) < began + 2
         assert ui.broken()  # going back has ended the page's connection, and not its fault
         tab.press("#time-undo")
-        until(lambda: not ui.broken())
         tab.sees("#time-now", f"{began:.3f} s")
+        assert not ui.broken()
         tab.until("!document.querySelector('#events').textContent.includes('isolate')")
         tab.until("document.querySelectorAll('#events .tag-election').length === 1")
         tab.press("#time-compare")

@@ -12,6 +12,7 @@ import json
 import os
 import socket
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import NoReturn
 
@@ -78,6 +79,7 @@ class Process:
         order = {**self._order, "speed": server.pace.speed}
         loop.run_until_complete(_shut(server, listening))
         loop.close()
+        _end_connections()
         if self._order is _DOWN:
             self._layout.clear_own()
             os._exit(0)
@@ -186,3 +188,15 @@ async def _shut(server: ControlServer, listening: asyncio.Server) -> None:
         for task in tasks:
             task.cancel()
         await asyncio.wait(tasks, timeout=_LAST_ANSWERS)
+
+
+def _end_connections() -> None:
+    """asyncio hands a connection to its server some turns after accepting it, so no server has closed the latest."""
+    for name in os.listdir("/dev/fd"):
+        with suppress(OSError):
+            connection = socket.socket(fileno=int(name))
+            try:
+                connection.getpeername()  # it fails for a listener, which is to stay
+                connection.shutdown(socket.SHUT_RDWR)
+            finally:
+                connection.detach()  # its owner closes the descriptor
