@@ -181,6 +181,7 @@ def test_the_rest_works(line, tmp_path):
     capstan(tmp_path, *line.split())
 
 
+@pytest.mark.soak
 def test_a_recorded_run_can_be_asked(tmp_path):
     capstan(tmp_path, *"run minority-with-leader --world sim --out kept".split())
     for line in ("why leader:store", "logs --journal --tail 3 --bodies"):
