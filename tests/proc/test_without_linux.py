@@ -16,8 +16,9 @@ import pytest
 from cluster._world.proc.supervisor.os_process import is_alive
 from tests.lanes import ROOT
 from tests.mac import imitating
-from tests.proc import test_getting_started, test_readme
 from tests.proc.harness import PATIENCE, SMALL, until
+from tests.proc.test_getting_started import paste_with_kubectl, type_without_kubectl
+from tests.proc.test_readme import type_experiments
 
 pytestmark = pytest.mark.proc
 
@@ -57,17 +58,17 @@ def cluster_in(folder, *options):
 
 
 def test_the_readmes_three_experiments(tmp_path):
-    test_readme.test_the_three_experiments_print_what_the_readme_shows(tmp_path)
+    type_experiments(tmp_path, "proc")
 
 
 @pytest.mark.soak
 def test_all_of_getting_started(tmp_path):
-    test_getting_started.test_the_whole_page_works_without_kubectl(tmp_path)
+    type_without_kubectl(tmp_path, "proc")
 
 
 @pytest.mark.soak
 def test_getting_started_with_kubectl(tmp_path):
-    test_getting_started.test_the_commands_do_what_the_page_says(tmp_path)
+    paste_with_kubectl(tmp_path, "proc")
 
 
 @pytest.mark.soak
