@@ -43,6 +43,7 @@ nav:
       - Break a running cluster: guides/faults.md
       - Ask why: guides/why.md
       - Use the live page: guides/live-page.md
+      - Stop the time, and go back: guides/time.md
       - Write a scenario: guides/scenarios.md
       - Break a DaemonSet: guides/daemonsets.md
       - Hunt for failures: guides/hunt.md
@@ -117,6 +118,7 @@ nav:
           - reference/conformance.md
       - Clusters:
           - reference/operations.md
+          - reference/simulated-cluster.md
           - reference/scale.md
           - reference/engines.md
           - reference/upstream.md

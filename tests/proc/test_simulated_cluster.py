@@ -28,6 +28,7 @@ from tests.cluster.own_hosts import programs
 from tests.mac import imitating
 from tests.proc import test_getting_started, test_readme
 from tests.proc.harness import PATIENCE, Shell, until
+from tests.proc.transcripts import clone_in, steps_of
 from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc
@@ -89,6 +90,12 @@ def test_getting_started_with_kubectl_in_the_imitation_of_macos(tmp_path, monkey
 @pytest.mark.soak
 def test_all_of_getting_started(tmp_path):
     test_getting_started.type_without_kubectl(tmp_path, "sim")
+
+
+def test_the_guide_prints_what_it_shows(tmp_path):
+    with clone_in(tmp_path) as clone:
+        for step in steps_of("docs/guides/time.md"):
+            clone.follow(step)
 
 
 def test_without_fork_it_goes_back_from_the_seed(tmp_path, monkeypatch):
@@ -231,6 +238,11 @@ def test_a_mistake_changes_nothing(cluster, words, says):
     assert says in cluster.run(*words.split(), status=2)
     assert cluster.control("time")["digest"] == before
     assert not (cluster.folder / ".capstan/other").exists()
+
+
+@pytest.mark.parametrize("words", ["secrets rotate", "certs renew", "run-on worker-0 -- true"])
+def test_what_would_have_no_effect_is_refused(cluster, words):
+    assert "needs a cluster of processes" in cluster.run(*words.split(), status=1)
 
 
 def draw_input(shell, rng):

@@ -13,6 +13,7 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._library.connection.session import folder, load_spec
 from cluster._library.lifecycle.certificates import DAYS, PKI, certificate_requests, write_kubeconfig
+from cluster._library.simulation.files import refuse_simulated
 from cluster._library.spec.option_names import renamed
 from cluster._library.spec.options import LIFETIME
 
@@ -83,6 +84,7 @@ async def renew_command(names: tuple[str, ...], days: int, cluster: str) -> int:
     from cluster._kubernetes.pki.certificate_store import CA
 
     where, store = _certificates(cluster)
+    refuse_simulated(where, "keeps the certificates that it has started with")
     spec, now = load_spec(where), datetime.now(UTC)
     wanted = certificate_requests(spec)
     known = sorted({*store.names(), *wanted} - {CA})

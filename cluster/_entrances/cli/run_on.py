@@ -16,6 +16,7 @@ from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.command_server import client as command_client
 from cluster._library.connection.session import folder, load_spec, suggest
+from cluster._library.simulation.files import refuse_simulated
 from cluster._library.spec.option_names import cluster_option
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns.guest import start_on_node
@@ -48,6 +49,7 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
     KUBECONFIG is the cluster's, and the exit status the command's. In a federation MACHINE may be a member's, such as
     east.worker-0; then KUBECONFIG and kube-dns are that member's."""
     require_linux("commands on a machine of the cluster", "run it in your own shell, where no fault reaches it")
+    refuse_simulated(folder(cluster), "has no machines that could run a command")
     spec, layout = load_spec(folder(cluster)), Layout.of(folder(cluster))
     viewer, hub = layout.member or HUB, layout.world
     given, machine = machine, in_world(viewer, machine)

@@ -17,6 +17,7 @@ from cluster._kubernetes.pki.certificate_store import CertificateStore
 from cluster._kubernetes.topology import apiservers
 from cluster._library.connection.session import API_TIMEOUT, Session, folder, load_spec, suggest
 from cluster._library.lifecycle.certificates import PKI
+from cluster._library.simulation.files import refuse_simulated
 
 REENCRYPT_TIMEOUT = 120.0
 """Timeout, in seconds, of encrypting everything again."""
@@ -30,6 +31,7 @@ def secrets_command() -> None:
 def certificate_store(cluster: str) -> CertificateStore:
     where = folder(cluster)
     load_spec(where)
+    refuse_simulated(where, "does not encrypt its Secrets")
     return CertificateStore(where / PKI)
 
 

@@ -50,6 +50,18 @@ def _with_end(action: Action, ends: Mapping[str, float]) -> Action:
     return replace(action, ended=max(ends[id] for id in action.ids)) if is_over else action
 
 
+def actions_since(actions: Sequence[Action], time: float) -> list[Action]:
+    """Returns the later actions, and one for each later end of an earlier fault that is not among them."""
+    later = [each for each in actions if each.since >= time]
+    named = {each.since for each in later if each.ends}
+    ends = [
+        Action(each.ended, each.ended, f"end of: {each.text}", ends=True)
+        for each in actions
+        if each.ended is not None and each.since < time <= each.ended and each.ended not in named
+    ]
+    return sorted([*later, *ends], key=lambda action: action.since)
+
+
 def first_spec(where: Path) -> ClusterSpec:
     """Returns the spec that the cluster began with."""
     return stored_spec(json.loads(_messages(where, "spec")[0]["data"]), place=INPUTS)

@@ -7,12 +7,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from cluster._base.errors import UsageError
+
 SETTINGS = "simulation.json"
 """It has the fields of `Settings`, and marks the folder as that of a simulated cluster."""
 INPUTS, OTHER_INPUTS = "inputs", "inputs.other"
 """The log of inputs, and the one that going back has left behind."""
 OTHER_OUTCOME = "outcome.other.json"
 CHECKPOINTS = "checkpoints"
+NEEDS_PROCESSES = "this needs a cluster of processes, which `up` starts without --world sim"
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +47,12 @@ def seconds_text(time: float) -> str:
 
 def is_simulated(where: Path) -> bool:
     return (where / SETTINGS).exists()
+
+
+def refuse_simulated(where: Path, lack: str) -> None:
+    """Raises UsageError for a simulated cluster. `lack` completes the sentence "a simulated cluster ..."."""
+    if is_simulated(where):
+        raise UsageError(f"a simulated cluster {lack}", place=where.name, remedy=NEEDS_PROCESSES, status=1)
 
 
 class SimulatedTime(NamedTuple):

@@ -18,7 +18,7 @@ from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import name_of, namespace_of
 from cluster._kubernetes.api.table_convertor import table
 from cluster._library.explanation.evidence import evidence_of_cluster
-from cluster._library.simulation.actions import actions_in
+from cluster._library.simulation.actions import actions_in, actions_since
 from cluster._library.simulation.files import OTHER_OUTCOME, seconds_text
 from cluster._world.decisions.values import DECISION
 from cluster._world.journal_text import describe
@@ -105,7 +105,7 @@ def outcome_of(where: Path, status: Mapping[str, Any], since: float) -> Outcome:
     evidence, clock = evidence_of_cluster(Layout.of(where)), status["simulation"]
     hosts = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items()}
     state = {**hosts, "leader:store": _leader(evidence, hosts), **_workloads(evidence, clock["epoch"] + clock["now"])}
-    actions = [str(each) for each in actions_in(where) if max(each.since, each.ended or 0.0) >= since]
+    actions = [*map(str, actions_since(actions_in(where), since))]
     later = (note for note in evidence.notes if note[0] >= since and note[4] == DECISION and note[2] in hosts)
     decisions = [(note[0], f"{note[2]} {describe(DECISION, note[5])}") for note in later]
     return Outcome(clock["now"], clock["digest"], actions, decisions, state)

@@ -23,6 +23,7 @@ from math import inf
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._library.simulation.files import NEEDS_PROCESSES
 from cluster._library.simulation.server import status
 from cluster._library.simulation.server.pacing import Follower, Pace
 from cluster._library.simulation.server.simulation import SERVER
@@ -167,8 +168,7 @@ class ControlServer:
         if question := status.QUESTIONS.get(op):
             return question(self.simulation, message)
         if op not in self._operations:
-            remedy = "it needs a cluster of processes: `up` without --world sim"
-            raise UsageError(f"a simulated cluster cannot carry out {op!r}", remedy=remedy, status=1)
+            raise UsageError(f"a simulated cluster cannot carry out {op!r}", remedy=NEEDS_PROCESSES, status=1)
         return self._operations[op](connection, message)
 
     def submit(self, sender: int, message: Message) -> None:
