@@ -194,6 +194,23 @@ PARTS = {
             Figure("Memory of a simulated run of 10,000 s", "memory of a simulated run of 10,000 s"),
         ),
     ),
+    "standing": Part(
+        "--rounds 3 --only standing,day",
+        (
+            Figure(
+                "`up --world sim`: a failover with the profile `kubernetes`, at full speed and with the page open",
+                "up --world sim: a failover, page open",
+                "`Cluster.simulated`",
+            ),
+            Figure("CPU of an idle cluster of `up --world sim`", "up --world sim: CPU when idle", "processes"),
+            Figure("Its memory after two minutes", "up --world sim: memory when idle", "processes"),
+            Figure("Its most memory in a simulated day", "up --world sim: most memory in a day"),
+            Figure(
+                "Going back one minute in it, after half an hour", "up --world sim: a minute back", "two minutes on"
+            ),
+        ),
+        benchmark="sim",
+    ),
     "check": Part(
         "--rounds 5 --only registers",
         (

@@ -56,7 +56,7 @@ def cluster(tmp_path_factory):
         shell.run("rollout", "status", "deployment/web")
         shell.began = math.ceil(now(shell)) + 1
         shell.run("time", "step", "2s")
-        shell.run("time", "back", "--to", f"{shell.began}s")
+        shell.run("time", "back", "--at", f"{shell.began}s")
         yield shell
 
 
@@ -64,7 +64,7 @@ def cluster(tmp_path_factory):
 def shell(cluster):
     """Each test leaves the cluster at the moment at which it has found it."""
     yield cluster
-    cluster.run("time", "back", "--to", f"{cluster.began}s")
+    cluster.run("time", "back", "--at", f"{cluster.began}s")
 
 
 def now(shell):
@@ -134,9 +134,15 @@ def test_kubectl_does_not_hang_on_a_stopped_cluster(shell):
     assert kubectl(shell, "create", "configmap", "note").returncode == 0
     assert shell.began < now(shell) < shell.began + 0.1
     assert "note" in kubectl(shell, "get", "configmaps").stdout  # a cache alone might not have it yet
+    written = now(shell)
+    assert "note" in kubectl(shell, "get", "configmaps,pods").stdout
+    assert now(shell) == written
+    assert kubectl(shell, "delete", "configmap", "note", "--wait=false").returncode == 0
+    assert "No resources found" in shell.run("get", "configmaps")
     for words in ("delete pods --all", "scale deploy/web --replicas 4", "rollout status deploy/web", "drain worker-0"):
         done = kubectl(shell, *words.split())
         assert done.returncode == 0, done.stderr
+    assert "patch node/worker-0" in shell.run("time", "back")  # one run of kubectl is undone as a whole
     assert kubectl(shell, "exec", "deploy/web", "--", "unknown").returncode == 127
     shell.run("kill", "apiserver-0")
     assert kubectl(shell, "--context", "dev-master-0", "get", "nodes").returncode == 1
@@ -180,7 +186,7 @@ def test_a_connection_that_comes_while_it_goes_back_is_served_or_ended(shell):
         asking = [pool.submit(ask_again_and_again, ask) for ask in (lambda: now(shell), ask_at_the_port) * 2]
         try:
             for _ in range(3):
-                shell.run("time", "back", "--to", f"{shell.began}s")
+                shell.run("time", "back", "--at", f"{shell.began}s")
         finally:
             is_over.set()
     assert [each.exception() for each in asking] == [None] * 4
@@ -199,7 +205,7 @@ def test_going_back_undoes_all_and_the_two_outcomes_can_be_compared_and_kept(she
     assert [step.action for step in kept.timeline] == ["apply", "poweroff", "join"]
     assert "HOLDS" in shell.run("run", "mine.yaml", "--world", "sim")
 
-    shell.run("time", "back", "--to", f"{shell.began}s")
+    shell.run("time", "back", "--at", f"{shell.began}s")
     assert json.loads((shell.home / "cluster.json").read_text())["workers"] == 3
     assert "power" not in shell.run("why", "node/worker-1")
     shell.run("isolate", "worker-2")
@@ -225,8 +231,9 @@ def test_going_back_undoes_all_and_the_two_outcomes_can_be_compared_and_kept(she
         ("time step 1s --kind raft.vote", "a kind goes with `message`"),
         ("time step --component store-9", "there is no host 'store-9'"),
         ("time back 1h", "goes from 0 to"),
-        ("time back --to 1h", "goes from 0 to"),
-        ("time back 1s --to 1s", "leave one of them out"),
+        ("time back --at 1h", "goes from 0 to"),
+        ("time back 1s --at 1s", "leave one of them out"),
+        ("time save no/such.yaml", "a folder of yours"),
         ("time until nonsense", "unknown subject"),
         ("run quorum-lost --cluster dev --world proc", "is simulated"),
         ("up --world sim --cluster other --ingress", "--ingress: it is for a cluster of processes"),
@@ -279,7 +286,7 @@ def test_the_same_inputs_give_the_same_digest(shell, sequence):
         if number == 2 and sequence % 10 == 9:  # this leads past a checkpoint
             shell.run("time", "step", "65s")
     first = shell.data("time", "stop")
-    shell.run("time", "back", "--to", f"{rng.choice((0, rng.uniform(0, first['time']))):.6f}s")
+    shell.run("time", "back", "--at", f"{rng.choice((0, rng.uniform(0, first['time']))):.6f}s")
     draw_input(shell, rng)
     again = shell.data("time", "redo")
     assert (again["time"], again["digest"], again["problem"]) == (first["time"], first["digest"], "")
@@ -308,6 +315,16 @@ def test_python_controls_the_time_and_a_checkpoint_gives_the_same_run_as_the_see
         cluster.go_back(to=1)
         assert cluster.redo().digest == last.digest
 
+        cluster.isolate("worker-0", lasting="2s")
+        with cluster.poweroff("worker-0"):
+            cluster.sleep(3)
+            cluster.go_back(2)
+            assert len(cluster.faults()) == 2
+        assert [fault.type for fault in cluster.faults()] == ["partition"]
+        cluster.sleep(1.5)
+        assert cluster.faults() == []
+        last = cluster.time_state()
+
         async def in_a_loop_of_the_users():
             async with await capstan.AsyncCluster.connect("dev", tmp_path) as connected:
                 await asyncio.gather(connected.sleep(2), asyncio.sleep(0.01))
@@ -334,6 +351,8 @@ def test_hosts_of_a_students_own_run_in_it_and_a_repetition_that_differs_is_repo
         shell.run("time", "step", "1s")
         shell.run("restart", "node-1")
         assert shell.data("time", "back")["problem"] == ""
+        shell.run("time", "save", "mine.yaml")
+        assert "run: node.py:run" in (tmp_path / "mine.yaml").read_text()
         programs.write(tmp_path, programs.DETECTOR.replace("sleep(0.1)", "sleep(0.3)"))
         assert "the repetition differs from the original" in shell.run("time", "redo")
 

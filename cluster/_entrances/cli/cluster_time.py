@@ -128,7 +128,7 @@ async def until_command(condition: tuple[str, ...], within: str, cluster: str, o
 
 @time_command.command("back")
 @click.argument("duration", required=False)
-@click.option("--to", help="The time to go back to, such as 12.5s.")
+@click.option("--at", "to", help="The time to go back to, such as 12.5s.")
 @out.as_json
 @command
 async def back_command(duration: str | None, to: str | None, cluster: str, output: str) -> int:
@@ -180,13 +180,15 @@ async def log_command(cluster: str, output: str) -> int:
 @command
 async def save_command(file: Path, cluster: str) -> int:
     """Write the faults and writes so far into a new scenario FILE."""
+    name = re.sub("[^a-z0-9]+", "-", file.stem.lower()).strip("-")[:60] or "my-scenario"
     async with _control(cluster) as control:
-        text = await control.scenario(re.sub("[^a-z0-9]+", "-", file.stem.lower()).strip("-")[:60] or "my-scenario")
+        text = await control.scenario(name, file.parent)
     try:
         with file.open("x", encoding="utf-8") as new:
             new.write(text)
-    except FileExistsError:
-        raise UsageError("the file exists already", place=str(file), remedy="choose another name") from None
+    except OSError as error:
+        why = "the file exists already" if isinstance(error, FileExistsError) else str(error.strerror)
+        raise UsageError(why, place=str(file), remedy="choose a new file in a folder of yours") from None
     print(f"wrote {file}")
     for line in text.splitlines():
         if line.startswith("# "):

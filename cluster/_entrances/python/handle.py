@@ -83,12 +83,14 @@ class AsyncFault:
         from cluster._experiments.execution.injector import out_of_reach
 
         self.ids = result.ids
-        self._timer = asyncio.create_task(self._heal_after(lasting)) if lasting else None
         self._missed = out_of_reach(result.hits)
         self.name, self.targets = result.name, tuple(name for name in result.targets if name not in self._missed)
         self._running = cluster._running  # noqa: SLF001  (the public constructor takes the public cluster)
         self._result = result
         self._last_hits = 0
+        self._context = self._running.context
+        self._until = self._context.world.time() + lasting if lasting else None
+        self._timer = asyncio.create_task(self._heal_after(lasting)) if lasting else None
 
     @property
     def out_of_reach(self) -> Mapping[str, str]:
@@ -102,7 +104,7 @@ class AsyncFault:
         """Counts the messages, requests or processes that it has changed: without any it has shown nothing."""
         from cluster._experiments.execution.injector import out_of_reach
 
-        if self._running.is_usable():
+        if self._running.is_usable() and self._context is self._running.context:
             links = await self._running.injector.links(self._result)
             self._last_hits = sum(link.hit for link in links)
             missed = out_of_reach(links)
@@ -114,14 +116,28 @@ class AsyncFault:
         if self._timer is not None:
             self._timer.cancel()
             await asyncio.wait([self._timer])
-        if self._running.is_usable():
+        await self._undo()
+
+    async def _undo(self) -> None:
+        if not self._running.is_usable():
+            return
+        if self._context is self._running.context:
             await undo(self._result)
+        else:
+            from cluster._library.simulation.control import TimeControl
+
+            await TimeControl(self._running.session).heal_repeated(self._result.name, self.ids)
 
     async def _heal_after(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
         with suppress(StatusError, UsageError, OSError):  # `heal` tries again, at the latest when the cluster is closed
-            if self._running.is_usable():
-                await undo(self._result)
+            await self._undo()
+
+    def _restart_timer(self) -> None:
+        """Puts the end of `lasting` on the clock of a cluster that has gone back."""
+        if self._timer is not None and self._until is not None:
+            self._timer.cancel()
+            self._timer = asyncio.create_task(self._heal_after(self._until - self._running.context.world.time()))
 
     async def __aenter__(self) -> Self:
         return self
@@ -314,16 +330,23 @@ class AsyncCluster:
     async def go_back(self, by: float | str | None = None, *, to: float | str | None = None) -> TimeState:
         """Goes back by a duration, to a value of `time()`, or else to before the latest fault or write, and stops.
 
-        Faults that were in force then are so again. They are no longer this object's, so `heal_all` ends them."""
+        Faults that were in force then are so again, and those of this object end as they would have."""
         state = await self._time_control().back(by, to)
-        await self._running.reconnect()
+        await self._reconnect()
         return state
 
     async def redo(self) -> TimeState:
         """Returns to the outcome that `go_back` has left, by repeating its inputs. A second call switches again."""
         state = await self._time_control().redo()
-        await self._running.reconnect()
+        await self._reconnect()
         return state
+
+    async def _reconnect(self) -> None:
+        await self._running.reconnect()
+        with self._running.session.world.in_cluster_time(drives=False):
+            for fault in self._running.faults:
+                if isinstance(fault, AsyncFault):
+                    fault._restart_timer()  # noqa: SLF001  (it is no part of the public class)
 
     async def compare(self) -> Comparison:
         """Stops the time, and compares the present outcome with the one that `go_back` has left."""

@@ -33,7 +33,7 @@ async def carry_out(session: Session, verb: str, text: str) -> dict[str, str]:
             await run_until(session, text, STEP_LIMIT)
             state = await control.state()
         case "back":
-            state, words = await control.back(to=text or None), ["--to", text] if text else []
+            state, words = await control.back(to=text or None), ["--at", text] if text else []
         case "redo":
             state = await control.redo()
         case "compare":

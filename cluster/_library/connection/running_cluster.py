@@ -92,8 +92,8 @@ class RunningCluster:
             await self.prepare_client()
 
     async def reconnect(self) -> None:
-        """Goes on with a simulated cluster that has gone back. Its faults are the cluster's now."""
-        earlier, self.faults = self.session, []
+        """Goes on with a simulated cluster that has gone back."""
+        earlier = self.session
         self.context = await _connected(earlier.folder)
         self.context.custody = SharedCustody(self.context.world)
         vars(self).pop("injector", None)

@@ -271,7 +271,7 @@ class Session:
 
     def _require_components(self) -> None:
         if self.spec.only:
-            remedy = "start another cluster without --only"
+            remedy = "`logs --component NAME` shows a host's log; for objects, start another cluster without --only"
             raise UsageError("this cluster has added hosts alone, and no store or API", place=self.name, remedy=remedy)
 
     async def _servers(self) -> list[str]:

@@ -22,7 +22,7 @@ from cluster._world.wire import pack
 class Action:
     """A fault or a write, which was carried out at the time `since`. Its command or call `began` with the same or an
     earlier one. `entry` does the same in a timeline, if one can. `ends` says that it has only ended other faults.
-    A fault has `ids`, and was over at the time `ended`."""
+    A fault has `ids`, and was over at the time `ended`. A write has led to the resourceVersion `version`."""
 
     since: float
     began: float
@@ -32,6 +32,7 @@ class Action:
     ends: bool = False
     ids: Sequence[str] = ()
     ended: float | None = None
+    version: str = ""
 
     def __str__(self) -> str:
         end = "" if self.ended is None else f", until {seconds_text(self.ended)}"

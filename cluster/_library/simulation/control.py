@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import UsageError
@@ -35,7 +36,7 @@ class TimeState:
     """The time of a simulated cluster, in seconds since its start. `speed` is infinite for as fast as it goes, and
     holds while the cluster is not stopped. Two runs with the same `digest` have done exactly the same.
 
-    `events` are the messages or decisions that a step has reached, and `problem` is what the user should know."""
+    `events` are what a step has reached or going back has undone, and `problem` is what the user should know."""
 
     time: float
     is_stopped: bool
@@ -86,6 +87,7 @@ class TimeControl:
         if not isinstance(session.world, SimulatedWorld):
             remedy = "start a simulated one with `up --world sim`, after `down --wipe` or with another --cluster"
             raise UsageError("real processes keep real time", place=session.name, remedy=remedy, status=1)
+        self._session = session
         self._world = session.world
         self._where = session.folder
 
@@ -133,10 +135,14 @@ class TimeControl:
 
     async def back(self, by: Duration | None = None, to: Duration | None = None) -> TimeState:
         """Returns to an earlier time, or else to the moment before the latest action. The cluster is then stopped."""
+        from cluster._library.simulation.outcomes import first_lines
+
         refuse_in_round(self._world.layout, "earlier times")
         time = await self._earlier_time(by, to)
         await self.stop()
-        return await self._repeat(await self._outcome(time), "back", to=time)
+        left = await self._outcome(time)
+        state = await self._repeat(left, "back", to=time)
+        return replace(state, events=tuple(f"undone: {text.strip()}" for text in first_lines(left.actions)))
 
     async def _earlier_time(self, by: Duration | None, to: Duration | None) -> float:
         now = (await self.state()).time
@@ -146,7 +152,7 @@ class TimeControl:
             if not (actions := await self.actions()):
                 raise UsageError("no fault or write is there to undo", place="back", remedy="say how far, such as 10s")
             return actions[-1].began
-        time = parse_duration(to, place="to") if to is not None else now - parse_duration(by or 0, place="back")
+        time = parse_duration(to, place="time") if to is not None else now - parse_duration(by or 0, place="back")
         if not -0.001 < time <= now:
             text = f"the cluster's time goes from 0 to {seconds_text(now)}, and has no {time:.3f} s"
             raise UsageError(text, place="back", remedy="choose a time between those, or step forward")
@@ -185,6 +191,13 @@ class TimeControl:
         finally:
             await world.close()
 
+    async def heal_repeated(self, text: str, ids: Sequence[str]) -> None:
+        """Heals a fault from before going back, if it is in force. Its IDs may be another fault's by now."""
+        from cluster._library.injection.faults import heal_by_id
+
+        if any(each.text == text and [*each.ids] == [*ids] and each.ended is None for each in await self.actions()):
+            await heal_by_id(self._session, ids)
+
     async def compare(self) -> Comparison:
         """Compares the present outcome with the one that was left behind. It stops the cluster."""
         from cluster._library.simulation.outcomes import Comparison, kept
@@ -194,13 +207,13 @@ class TimeControl:
         await self.stop()
         return Comparison(since, kept(self._where), await self._outcome(since))
 
-    async def scenario(self, name: str) -> str:
-        """Returns the text of a scenario with the faults and writes so far."""
+    async def scenario(self, name: str, folder: Path = Path()) -> str:
+        """Returns the text of a scenario with the faults and writes so far, for a file in that folder."""
         from cluster._library.simulation.scenario import scenario_text
 
         actions, state = await self.actions(), await self.state()
         leader = store_leader_at(self._where, actions[0].since) if actions else ""
-        return scenario_text(name, first_spec(self._where), state.seed, actions, state.time, leader)
+        return scenario_text(name, first_spec(self._where), state.seed, actions, state.time, leader, folder)
 
 
 def _step_seconds(duration: Duration) -> float:

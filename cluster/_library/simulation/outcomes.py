@@ -81,20 +81,20 @@ class Comparison:
 
 def _history(title: str, outcome: Outcome, rival: Outcome) -> Iterator[str]:
     yield from ("", f"{title}, until {seconds_text(outcome.time)}:")
-    yield from _first(outcome.actions) or ["  Nothing was done."]
+    yield from first_lines(outcome.actions) or ["  Nothing was done."]
     common = {text for _, text in rival.decisions}
     if own := [f"{seconds_text(time):>11}  {text}" for time, text in outcome.decisions if text not in common]:
         yield "  Only here was it decided:"
-        yield from _first(own)
+        yield from first_lines(own)
 
 
-def _first(lines: Sequence[str]) -> list[str]:
+def first_lines(lines: Sequence[str]) -> list[str]:
     return [*lines[:MOST_SHOWN], *([f"  ... and {len(lines) - MOST_SHOWN} more"] if lines[MOST_SHOWN:] else ())]
 
 
 def _table(differences: Mapping[str, tuple[str, str]]) -> list[str]:
     if not differences:
-        return ["Hosts, the store's leader, nodes and workloads are the same in both."]
+        return ["No host, leader, node or workload differs. Other objects are not compared."]
     rows = [("WHAT", "OTHER", "PRESENT"), *((name, *pair) for name, pair in differences.items())]
     first, second = (max(len(row[column]) for row in rows) for column in (0, 1))
     return [f"{name:<{first}}   {other:<{second}}   {present}" for name, other, present in rows]

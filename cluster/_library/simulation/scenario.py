@@ -1,16 +1,19 @@
-"""Writes the actions of a simulated cluster's users as a scenario, with the same pauses between them."""
+"""Writes the actions of a simulated cluster's users as a scenario, at the same times."""
 
 from __future__ import annotations
 
 import math
+import os
 import re
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import yaml
 
+from cluster._base.added_hosts import AddedHosts
 from cluster._base.config import ClusterSpec
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import UsageError
@@ -22,19 +25,18 @@ from cluster._experiments.scenario.model import ClusterShape, Scenario
 from cluster._experiments.scenario.sections import FORMAT
 from cluster._library.simulation.actions import Action
 
-LEAD_IN = 1.0
-"""Seconds before the first action."""
 _SHORTEST = 0.001
 _MOST_NAMED = 10
 
 
-def scenario_text(name: str, spec: ClusterSpec, seed: int, actions: Sequence[Action], now: float, leader: str) -> str:
+def scenario_text(
+    name: str, spec: ClusterSpec, seed: int, actions: Sequence[Action], now: float, leader: str, folder: Path
+) -> str:
     """`leader` led the store before the first action. Raises UsageError if a timeline can do none of the actions."""
     kept = [action for action in actions if action.entry is not None]
     if not kept:
         raise UsageError("nothing was done that a scenario could repeat", remedy="inject a fault, or apply a manifest")
-    origin = kept[0].since - LEAD_IN
-    timeline = [_entry(action, origin) for action in kept]
+    timeline = [_entry(action) for action in kept]
     names_masters = any(re.search(r"\b(store|master)-\d", str(action.entry)) for action in kept if not action.writes)
     if leader and names_masters and spec.engine == "raft" and spec.masters >= 3:
         timeline.insert(0, {"moveLeader": leader, "at": "0s", "mayMiss": True})  # a new cluster may elect another
@@ -45,12 +47,24 @@ def scenario_text(name: str, spec: ClusterSpec, seed: int, actions: Sequence[Act
         "seed": seed,
         **({"cluster": cluster} if (cluster := _cluster(spec)) else {}),
         "timeline": timeline,
-        "duration": format_duration(math.ceil(now - origin + _SHORTEST)),
+        "duration": format_duration(math.ceil(now + _SHORTEST)),
         "checks": ["faults-hit"],
     }
-    text = _note(actions) + yaml.dump(data, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=110)
-    reader.read(text, name, None, CHECKS)
-    return text
+    reader.read(_dump(data), name, None, CHECKS)
+    if spec.added:
+        data["cluster"] = _cluster(
+            replace(spec, added={kind: _seen_from(folder, each) for kind, each in spec.added.items()})
+        )
+    return _note(actions) + _dump(data)
+
+
+def _dump(data: Mapping[str, Any]) -> str:
+    return yaml.dump(data, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=110)
+
+
+def _seen_from(folder: Path, hosts: AddedHosts) -> AddedHosts:
+    """Returns the hosts with a relative path, so that the scenario can be handed on together with their file."""
+    return replace(hosts, run=f"{os.path.relpath(hosts.file, folder.resolve())}:{hosts.function}")
 
 
 def _cluster(spec: ClusterSpec) -> dict[str, Any]:
@@ -66,8 +80,8 @@ def _cluster(spec: ClusterSpec) -> dict[str, Any]:
     return fields
 
 
-def _entry(action: Action, origin: float) -> dict[str, Any]:
-    entry = {**(action.entry or {}), "at": _duration(action.since - origin)}
+def _entry(action: Action) -> dict[str, Any]:
+    entry = {**(action.entry or {}), "at": _duration(action.since)}
     return entry if action.ended is None else {**entry, "for": _duration(action.ended - action.since)}
 
 

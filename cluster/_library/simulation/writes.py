@@ -39,7 +39,15 @@ def action_of(write: Write, since: float, began: float) -> dict[str, Any] | None
     text = f"{write.verb} {subject} {write.subresource}".strip()
     if write.subresource == "scale":
         text = f"scale {subject} to {_replicas(result)}"
-    return {"since": since, "began": began, "text": text, "entry": _entry(write, result), "writes": True}
+    version = result.get("metadata", {}).get("resourceVersion", "")
+    return {
+        "since": since,
+        "began": began,
+        "text": text,
+        "entry": _entry(write, result),
+        "writes": True,
+        "version": version,
+    }
 
 
 def _entry(write: Write, result: Mapping[str, Any]) -> Entry | None:

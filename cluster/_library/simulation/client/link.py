@@ -32,7 +32,7 @@ class Link:
 
     def __init__(self, layout: Layout, on_message: Callable[[Message], None]) -> None:
         self.protocol = FrameProtocol(self._receive, self._lost)
-        self.is_stopped = self.may_read_caches = False
+        self.is_stopped, self.cache_version = False, "0"
         self._layout = layout
         self._on_message = on_message
         self._loop = asyncio.get_running_loop()
@@ -124,7 +124,7 @@ class Link:
     def _begin_turn(self, state: Mapping[str, Any]) -> None:
         self._turns += 1
         if state["now"] >= self._now:  # the answer to `hold` may have overtaken this
-            self._now, self.is_stopped, self.may_read_caches = state["now"], state["stopped"], state["cached"]
+            self._now, self.is_stopped, self.cache_version = state["now"], state["stopped"], state["version"]
         self._has_callbacks = True
         if not self._is_held:
             self._is_held = True

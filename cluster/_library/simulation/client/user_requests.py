@@ -54,9 +54,9 @@ class UserRequests:
         if not dst.startswith("apiserver-") or type(body) is not dict:
             return body
         verb, now = kind.partition(".")[2], self._link.now()
-        is_look = self._link.may_read_caches and now == self._call().began
+        is_look = self._link.is_stopped and self._link.cache_version and now == self._call().began
         if verb in _READS and is_look and not body.keys() & {"resourceVersion", "continue"}:
-            return {**body, "resourceVersion": "0"}
+            return {**body, "resourceVersion": self._link.cache_version}
         # The write of a fault, such as a drain's, is a part of that action.
         if verb.startswith(_WRITES) and not body.get("dryRun") and "fault" not in origin():
             self._writes[id] = verb, body.get("object", {}).get("kind") or kind.partition(".")[0], now

@@ -137,9 +137,7 @@ class ControlServer:
         self._taps.close()
 
     def state(self) -> Message:
-        is_stopped = self.pace.is_stopped
-        may_read_caches = is_stopped and self.simulation.has_current_caches()
-        return {"now": self.simulation.now, "stopped": is_stopped, "cached": may_read_caches}
+        return {"now": self.simulation.now, "stopped": self.pace.is_stopped, "version": self.simulation.cache_version()}
 
     # ── requests ─────────────────────────────────────────────────────────────────────────────────────────────
 

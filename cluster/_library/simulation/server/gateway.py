@@ -10,7 +10,7 @@ import asyncio
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -32,28 +32,38 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
 from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
 from cluster._kubernetes.apiserver.rest.server import HttpsServer
 from cluster._library.simulation import writes
+from cluster._library.simulation.client.user_requests import Call
 from cluster._library.simulation.files import Endpoint, Settings
 from cluster._library.simulation.server.control_server import ControlServer
 from cluster._world.proc.supervisor.control_protocol import Message
 
 _WAITING_COMMANDS = ("kubectl delete", "kubectl wait", "kubectl rollout status", "kubectl replace", "kubectl run")
 LONGEST_WAIT = 600.0
-"""Simulated seconds that a stopped cluster moves at most for one watch."""
+"""Simulated seconds that a stopped cluster moves at most for the watches of one run of kubectl."""
 _REACTION = 0.1
 """Real seconds that kubectl gets to close its watch after an event."""
 _POLL = 1.0
 """Seconds between two looks of `kubectl drain` at a pod."""
+_MOST_RUNS = 100
 _VERBS = {"POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
+
+
+@dataclass(frozen=True, slots=True)
+class _Run:
+    """One run of kubectl, before which the user had stopped the cluster `stops` times."""
+
+    call: Call
+    stops: int
 
 
 class _Exchange:
     """One request inside the simulation. Closing it ends the request there."""
 
-    def __init__(self, server: ControlServer, message: Message) -> None:
+    def __init__(self, server: ControlServer, message: Message, run: _Run) -> None:
         self._server = server
         self._number = server.new_number()
         self._outputs: asyncio.Queue[Message] = asyncio.Queue()
-        self._began, self._stops = server.simulation.now, server.pace.stops
+        self._began, self._stops = run.call.began, run.stops
         server.readers[self._number] = self._take
         server.pace.requests.add(self._number)
         try:
@@ -108,13 +118,25 @@ class _Handlers:
         self._fields = {"op": "http", "server": apiserver, "keepalive": settings.keepalive}
         text = f"the cluster's time is stopped; `{settings.run_command}` lets it go on"
         self._warning = warning_headers([text])["Warning"]
+        self._runs: dict[str, _Run] = {}
+
+    def _run_of(self, http: HttpRequest) -> _Run:
+        """Returns a new one for each request of other programs."""
+        run = _Run(Call(self._server.simulation.now), self._server.pace.stops)
+        if session := http.headers.get("kubectl-session"):
+            run = self._runs[session] = self._runs.pop(session, run)
+        if len(self._runs) > _MOST_RUNS:
+            del self._runs[next(iter(self._runs))]
+        return run
 
     async def handle(self, http: HttpRequest) -> HttpAnswer:
         self._server.catch_up()
         state = self._server.state()
         polls = state["stopped"] and _command_of(http) == "kubectl drain" and "/pods/" in http.path
-        request = over_bus.request_body(_from_cache(http) if state["cached"] and not polls else http)
-        exchange = _Exchange(self._server, {**self._fields, "request": request, "delay": _POLL if polls else 0.0})
+        looks = state["stopped"] and state["version"] and not polls
+        request = over_bus.request_body(_from_cache(http, state["version"]) if looks else http)
+        run = self._run_of(http)
+        exchange = _Exchange(self._server, {**self._fields, "request": request, "delay": _POLL if polls else 0.0}, run)
         try:
             first = await exchange.next(moves=False)
             if "head" not in first:
@@ -124,8 +146,10 @@ class _Handlers:
                 return _long_answer(first["head"], exchange, http)
             body = b"".join([data async for _, data in exchange.parts(moves=True)])
             answer = self._response(first["head"], body)
-            if action := _action(http, first["head"], answer, state["now"]):
-                exchange.submit({"op": "action", "action": action})
+            if write := _write(http, first["head"], answer):
+                action = writes.action_of(write, state["now"], run.call.began_acting(state["now"]))
+                if action is not None:
+                    exchange.submit({"op": "action", "action": action})
         except BaseException:
             exchange.close()
             raise
@@ -143,10 +167,12 @@ def _command_of(http: HttpRequest) -> str:
     return http.headers.get("kubectl-command", "")
 
 
-def _from_cache(http: HttpRequest) -> HttpRequest:
+def _from_cache(http: HttpRequest, version: str) -> HttpRequest:
     if http.method != "GET" or http.query.get("resourceVersion") or http.query.get("continue"):
         return http
-    return replace(http, query={**http.query, "resourceVersion": "0"})
+    # A watch from a version would lack the objects that exist, and a page from one would be read from the store.
+    query = {name: value for name, value in http.query.items() if name != "limit"}
+    return replace(http, query={**query, "resourceVersion": "0" if "watch" in query else version})
 
 
 def _failure(body: Mapping[str, Any] | None, http: HttpRequest) -> StatusError:
@@ -156,7 +182,7 @@ def _failure(body: Mapping[str, Any] | None, http: HttpRequest) -> StatusError:
     return StatusError("ServiceUnavailable" if http.method == "GET" else "Timeout", error.message)
 
 
-def _action(http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse, since: float) -> Message | None:
+def _write(http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse) -> writes.Write | None:
     if http.method not in _VERBS or "resource" not in head or answer.status >= 300 or http.query.get("dryRun"):
         return None
     kind, namespace, name, subresource = head["resource"]
@@ -164,8 +190,7 @@ def _action(http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse, si
         result = head.get("evicted") or decode_body(answer.body, answer.content_type)
     except StatusError:
         result = None
-    write = writes.Write(_VERBS[http.method], kind, namespace, name, subresource, result)
-    return writes.action_of(write, since, since)
+    return writes.Write(_VERBS[http.method], kind, namespace, name, subresource, result)
 
 
 def _long_answer(head: Mapping[str, Any], exchange: _Exchange, http: HttpRequest) -> HttpAnswer:

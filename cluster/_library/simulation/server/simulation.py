@@ -60,7 +60,8 @@ class Simulation:
         """What has happened to hosts and faults, as `wait-events` gives it."""
         self.failure = ""
         """Why the simulation cannot go on."""
-        self._wrote_at = -inf
+        self._user_write = (-inf, "")
+        """When a user's write was last answered, and its resourceVersion if that is known."""
         self._fault_notes_seen = 0
         self._requests: Any = None
         world.network.record = self.records.append
@@ -103,9 +104,12 @@ class Simulation:
     def takes(self, op: object) -> bool:
         return op in self._operations or op in self._directives
 
-    def has_current_caches(self) -> bool:
-        """Returns False just after a user's write, which a read of an apiserver's cache might not show yet."""
-        return self.now >= self._wrote_at + _CACHE_LAG
+    def cache_version(self) -> str:
+        """Returns the least resourceVersion for a read of a cache. Just after a user's write, it has to show that.
+
+        Returns "" if only a read of the store is sure to."""
+        time, version = self._user_write
+        return version if self.now < time + _CACHE_LAG else "0"
 
     def apply(self, sender: int, message: Message) -> None:
         """Carries out an input, and all that follows from it in this instant."""
@@ -166,7 +170,7 @@ class Simulation:
 
     def _note_action(self, program: Program, message: Message) -> None:
         if message["action"]["writes"]:
-            self._wrote_at = self.now
+            self._user_write = self.now, message["action"].get("version", "")
 
     async def _ask_for_healer(self) -> None:
         self.emit(SERVER, {"op": "heal-stored"})

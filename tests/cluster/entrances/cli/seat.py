@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass
-from types import TracebackType
+from types import SimpleNamespace, TracebackType
 from typing import Any
 
 import click
@@ -15,14 +16,16 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.cli.main import COMMANDS, describe_error
 from cluster._kubernetes.client.client import Client
+from cluster._world.sim.host import EPOCH
 
 MODULES = ("objects", "get", "workloads", "top", "placement")
 
 
 class _Session:
-    """Gives a command what it needs of `cluster._library.connection.session.Session`: an API client and the spec."""
+    """Gives a command what it needs of `cluster._library.connection.session.Session`: a client, spec and clock."""
 
     spec = ClusterSpec()
+    world = SimpleNamespace(following=nullcontext, wall_time=lambda: EPOCH, has_lost_supervisor=lambda: False)
 
     def __init__(self, client: Client) -> None:
         self._client = client

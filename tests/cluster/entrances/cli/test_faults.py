@@ -68,6 +68,8 @@ class RecordingWorld:
         self.cut = cut
         return self.losses
 
+    note_action = note_spec = None  # only a simulated cluster logs its inputs
+
     def __getattr__(self, verb: str) -> Any:
         async def act(name: str, **options: Any) -> None:
             self.done.append((verb, name))
@@ -87,6 +89,8 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
     world = RecordingWorld()
 
     class Session:
+        is_simulated = False
+
         def __init__(self, name: str, *, observer: bool) -> None:
             self.world, self.spec, self.folder = world, world.spec, tmp_path
             save_spec(tmp_path, world.spec)

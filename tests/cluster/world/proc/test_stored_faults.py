@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from cluster._library.injection import healer
-from cluster._world.held_faults.owners import Owner, Sender
+from cluster._world.held_faults.owners import Client, Owner, Sender
 from cluster._world.proc.supervisor.held_faults import SupervisedFaults
 
 CORDON = {"targets": ["worker-0"], "parts": [], "wipes": False, "lasting": 0, "stored": True}
@@ -29,12 +29,13 @@ def test_a_cordon_outlasts_a_program_that_has_not_tied_it(tmp_path, monkeypatch,
         tasks = []
         held = SupervisedFaults(supervisor, lambda work: tasks.append(asyncio.create_task(work)))
         session.world.status.side_effect = held.status
-        held.stored.heal = lambda: healer._heal_orphans(tmp_path)
-        other, owner = Owner(object()), Owner(object(), is_tied)
+        held.heal_stored = lambda: healer._heal_orphans(tmp_path)
+        other, owner = Owner(Client()), Owner(Client(), is_tied)
         await held.keep(Sender(other, "other", "cordon"), CORDON)
-        held.leave(other.client, [])
+        held.leave(other.client)
         id = await held.keep(Sender(owner, "own", "cordon"), CORDON | details)
-        held.leave(owner.client, [owner] if is_tied else [])
+        owner.client.owner = owner
+        held.leave(owner.client)
         await asyncio.sleep(0.001)
         await asyncio.gather(*tasks)
         assert {call.args[1]["id"] for call in healed.await_args_list} == ({id} if is_healed else set())
