@@ -10,7 +10,7 @@ import asyncio
 import gc
 import sys
 import warnings
-from asyncio import events
+from asyncio import _enter_task, _leave_task, events
 from collections import deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
@@ -262,14 +262,13 @@ class SimLoop(asyncio.AbstractEventLoop):
     def run_forever(self) -> None:
         if self._running:
             raise RuntimeError("the loop is running")
-        before = events._get_running_loop()
         self._running, self._stopping = True, self._failure is not None
-        events._set_running_loop(self)
+        before, task = _take_thread(self)
         try:
             self._spin()
         finally:
             self._running = False
-            events._set_running_loop(before)
+            _return_thread(before, task)
 
     def _spin(self) -> None:
         ready, heap, pop, popleft, now = self.ready, self.heap, heappop, self.ready.popleft, self.now
@@ -349,8 +348,7 @@ class SimLoop(asyncio.AbstractEventLoop):
             if task.owner is not None:
                 task.owner.dead, task.owner.parked = False, None
             task.cancel()
-        before = events._get_running_loop()
-        events._set_running_loop(self)
+        before, outer = _take_thread(self)
         try:
             for _ in range(100 * len(tasks) + 100):
                 if not self.ready:
@@ -359,7 +357,7 @@ class SimLoop(asyncio.AbstractEventLoop):
                 if not handle.is_cancelled:
                     handle.context.run(handle.callback, *handle.args)
         finally:
-            events._set_running_loop(before)
+            _return_thread(before, outer)
         for task in tasks:
             if not task.done():
                 # Its next step was dropped with its owner, so it could not be cancelled.
@@ -392,3 +390,19 @@ class SimLoop(asyncio.AbstractEventLoop):
         # Python 3.14 also reports the error of shielded work whose caller has left. A run must not depend on that.
         if isinstance(error, BaseException) and "never retrieved" not in message and "in shielded" not in message:
             self.fail(error)
+
+
+def _take_thread(loop: Any) -> tuple[Any, Any]:
+    """Returns the loop and the task that ran before. Since Python 3.14, a thread has one current task for all loops."""
+    before = events._get_running_loop()
+    task = None if before is None else asyncio.current_task(before)
+    if before is not None and task is not None:
+        _leave_task(before, task)
+    events._set_running_loop(loop)
+    return before, task
+
+
+def _return_thread(loop: Any, task: Any) -> None:
+    events._set_running_loop(loop)
+    if task is not None:
+        _enter_task(loop, task)

@@ -1,5 +1,6 @@
 """The seed and the log of inputs repeat a simulated cluster, however its time was cut into turns."""
 
+import asyncio
 from random import Random
 
 import pytest
@@ -9,6 +10,7 @@ from cluster._kubernetes.topology import placements
 from cluster._library.connection.session import SPEC
 from cluster._library.simulation import input_log
 from cluster._library.simulation.files import INPUTS, Settings
+from cluster._library.simulation.server.simulation import Simulation
 from cluster._library.simulation.server.timeline import Timeline
 from cluster._world.proc.layout import Layout
 
@@ -91,3 +93,14 @@ def test_a_malformed_input_is_refused_and_stops_nothing(timeline_in):
         timeline.submit(1, message)
     assert [("error" in answer, answer["req"]) for _, answer in timeline.simulation.outputs] == [(True, 1), (True, 2)]
     assert not timeline.simulation.failure
+
+
+def test_an_input_may_come_from_a_task_of_another_loop_as_a_request_of_kubectl_does():
+    async def submit():
+        own, simulation = asyncio.current_task(), Simulation(0)
+        simulation.apply(1, {"op": "join", "req": 1, "name": "cli", "machine": "client"})
+        simulation.world.close()
+        assert asyncio.current_task() is own
+        return simulation.failure, simulation.outputs
+
+    assert asyncio.run(submit()) == ("", [(1, {"req": 1, "ok": {"boot": 1}})])
