@@ -337,7 +337,8 @@ class ControlServer:
             if goal == simulation.next_event() == inf or (simulation.now >= goal and self._step is None):
                 return False
             has_output = self._advance(goal)
-            if has_output or time.monotonic() > real + TURN:
+            is_held = self.pace.waits_until(real) is not None  # as by the answer to `wait-events`
+            if has_output or is_held or time.monotonic() > real + TURN:
                 return True
         if simulation.failure and not self.is_over:
             self._fail()
