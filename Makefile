@@ -27,7 +27,7 @@ SIDE_BY_SIDE := --no-print-directory --keep-going $(if $(filter output-sync,$(.F
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour quick test test-all test-rest soak lanes pure plain proc lint types check coverage constraints
+.PHONY: picture tour quick test test-all test-rest soak lanes pure plain proc lint types check coverage constraints
 .PHONY: mutants differential fidelity conformance durations cores core-types mypy-cache test-cache sim bench site bytecode clean
 
 tour:
@@ -127,6 +127,10 @@ bench: bytecode cores
 	$(BIN)/python launch.py bench all
 
 # The manual as a site with search, in build/site.
+picture:
+	@$(INSTALL) bench
+	$(BIN)/python -m bench._harness.map_picture docs/start/map.png
+
 site:
 	@$(INSTALL) docs
 	$(BIN)/mkdocs build --strict

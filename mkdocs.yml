@@ -59,6 +59,7 @@ nav:
       - For teachers: course/teachers.md
       - A term of 14 weeks: course/term.md
       - Projects: course/projects.md
+      - A lecture in a browser: course/lecture.md
       - Solutions in a real cluster: course/lab-cluster.md
       - Nodes in any language: course/any-language.md
       - CAP and store engines: course/cap.md

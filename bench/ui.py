@@ -202,13 +202,17 @@ def history() -> list[Row]:
 
 def run(options: Options) -> list[Row]:
     parts, seconds = set(options.only or PARTS), options.seconds or 10.0
-    if unknown := parts - set(PARTS):
-        raise UsageError(f"no part {min(unknown)!r}", place="--only", remedy=f"some of {', '.join(PARTS)}")
+    if unknown := parts - {*PARTS, "static"}:
+        raise UsageError(f"no part {min(unknown)!r}", place="--only", remedy=f"some of {', '.join(PARTS)}, static")
     rows = history() if "history" in parts else []
     if parts == {"history"}:
         return rows
     if not find_chromium():
         return [*rows, missing("the page in a browser", "no Chromium here: apt-get install chromium")]
+    if "static" in parts:
+        from bench._harness import static_page
+
+        rows += static_page.rows(options.times(3))
     with serving() as page:
         if parts & {"speed", "idle"}:
             with cluster("--masters", str(MASTERS), "--workers", str(WORKERS)):

@@ -22,6 +22,7 @@ from cluster._world.decisions.values import record
 from cluster._world.host import Envelope, Host, Receiver
 from cluster._world.retransmission import Connections
 from cluster._world.rpc import Rpc
+from cluster._world.timer_notes import ELECTION, OVERDUE, QUORUM, Timer, TimerNotes
 from cluster._world.wire import pack, unpack
 from store import codec
 from store.config import Config
@@ -147,6 +148,9 @@ class Member:
         self._turn_scheduled = False
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = self._now()
+        self._timer_notes = TimerNotes(host) if type(self.node) is Node else None  # a student's Raft tells no timers
+        self._election = Timer(ELECTION, "", 0.0, inf)
+        self._overdue: asyncio.TimerHandle | None = None
         self._awaiting_sync: list[tuple[Ready, Sequence[Message]]] = []
         self._syncing: asyncio.Task[None] | None = None
         self._installing: asyncio.Task[None] | None = None
@@ -255,6 +259,8 @@ class Member:
         """For the next deadline. A later deadline does not move the timer, which then fires early once: every heartbeat
         moves the deadline, and setting the timer each time would cost more."""
         deadline = self.node.deadline()
+        if not self._leads and (deadline != self._election.due or self._role is not Role.FOLLOWER):
+            self._follow_election_timer(deadline)
         other = self._maintenance.deadline() if self._leads else inf
         if other < deadline:
             deadline = other
@@ -265,6 +271,32 @@ class Member:
                 self._timer.cancel()
             self._timer_at = deadline
             self._timer = self._loop.call_at(deadline, self._on_timer) if deadline < inf else None
+
+    def _follow_election_timer(self, due: float) -> None:
+        """Notes the timer at once if there is no leader, and otherwise when a heartbeat is overdue."""
+        if self._timer_notes is None:
+            return
+        if due != self._election.due:
+            self._election = Timer(ELECTION, "", self._now(), due)
+        if self._overdue is not None:
+            self._overdue.cancel()
+        if self.node.leader or due == inf:
+            self._timer_notes.end(ELECTION)
+            self._overdue = self._loop.call_later(OVERDUE * self.config.heartbeat, self._note_election_timer)
+        else:
+            self._note_election_timer()
+
+    def _note_election_timer(self) -> None:
+        if self._timer_notes is not None and not self._leads and self._election.due < inf:
+            votes, voters = self.node.votes()
+            self._timer_notes.show(self._election, **({"votes": votes, "voters": voters} if votes else {}))
+
+    def _note_quorum_timer(self, notes: TimerNotes, now: float) -> None:
+        since, due = self.node.quorum_timer()
+        if now - since > OVERDUE * self.config.heartbeat and -inf < due < inf:
+            notes.show(Timer(QUORUM, "", round(since, 6), round(due, 6)))
+        else:
+            notes.end(QUORUM)
 
     def _on_timer(self) -> None:
         self._timer = None
@@ -286,6 +318,8 @@ class Member:
                 if was_stalled and self._leads:
                     self.host.mark("leader-stalled")
                 node.tick(now, was_stalled=was_stalled)
+            if self._timer_notes is not None and node.role is LEADER:
+                self._note_quorum_timer(self._timer_notes, now)
         if self._proposals:
             self._gather_or_append(now)
         if self._reads:
@@ -402,6 +436,8 @@ class Member:
         explained = type(self.node) is Node  # a student's Raft gives no reasons
         role = {"term": change.term, "role": str(change.role), "leader": change.leader, "explained": explained}
         self.host.note("role", role)
+        if self._timer_notes is not None:
+            self._timer_notes.end(ELECTION if leads else QUORUM)
         self.role_changed_at = self._now()
         self._maintenance.on_role_change(leads, self.role_changed_at)
 

@@ -57,7 +57,10 @@ GROUND = (
     "cluster._base.state_folder",
     "cluster._base.state_search",
     "cluster._world.member_host",
+    "cluster._world.timer_notes",
+    "cluster._world.in_process",
     "cluster._base.backoff",
+    "cluster._base.chance",
     "cluster._base.ticks",
     "cluster._base.oom",
     "cluster._base.protobuf",
@@ -163,6 +166,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.state_folder": ("cluster._base.durable", "cluster._base.errors", "cluster._base.state_search"),
     "cluster._base.state_search": (),
     "cluster._base.backoff": (),
+    "cluster._base.chance": (),
     "cluster._base.ticks": (),
     "cluster._base.oom": (),
     "cluster._base.protobuf": (),
@@ -334,6 +338,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.decisions",
         "cluster._base.printable",
         "cluster._world.raft_summary",
+        "cluster._world.timer_notes",
         "cluster._experiments.why",
         "cluster._base.address_plan",
         "cluster._world.power",
@@ -498,6 +503,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *REACH,
     ),
     "cluster._entrances.cli": ("store", "cluster", "bench", "capstan", *APART),
+    "cluster._entrances.browser": ("cluster._library", "cluster._entrances.ui", "cluster._entrances.cli", *LIBRARY),
     "cluster._entrances.ui": ("cluster._library", "cluster._entrances.gym", "cluster._survive", *LIBRARY),
     "store": TALK,
     "nodes._kubelet": ("nodes._network", "nodes._runtime", "cluster._containers.simulated", *REACH),
@@ -565,6 +571,7 @@ REAL_BY_NATURE = (
     "cluster/_legacy/adapters/",
     "cluster/_base/spool.py",
     "cluster/_kubernetes/upstream/process.py",
+    "cluster/_entrances/browser/",
     "cluster/_entrances/cli/",
     "cluster/_base/state_folder.py",
     "cluster/_base/state_search.py",
@@ -585,7 +592,7 @@ REAL_BY_NATURE = (
     "cluster/_entrances/gym/state.py",
     "cluster/_course/maelstrom/",
     "cluster/_entrances/testing/",
-    *(f"cluster/_entrances/ui/{name}.py" for name in ("clients", "guards", "live", "runs", "server")),
+    *(f"cluster/_entrances/ui/{name}.py" for name in ("guards", "live", "runs", "server")),
     "cluster/_containers/images/credentials.py",
     "cluster/_containers/images/layer.py",
     "cluster/_containers/images/layer_build.py",
@@ -665,7 +672,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_entrances/python": "handle federation_handle",
     "cluster/_course/labs/hosts": "lease seam",
     "cluster/_kubernetes/scheduler": "binding component volume_binding",
-    "cluster/_entrances/ui": "requests connection link_messages operations strikes watches",
+    "cluster/_entrances/ui": "requests connection link_messages operations strikes watches clients stream",
     "cluster/_survive/trials": "serialization",
     "cluster/_world": "interface refusals routine rpc rpc_batching stream wire",
     "cluster/_world/cpu": "machine",
@@ -709,6 +716,7 @@ PARSE_OPTIONS = ("cluster/_library/spec/options.py", "cluster/_library/spec/opti
 PRINTS_NOTICES = "cluster/_library/notices.py"
 """The fixture takes the words of `up`, and the Python API warns on standard error."""
 TERMINAL = ("click", "sys.exit", "sys.stdout", "sys.stderr", "sys.__stdout__", "sys.__stderr__")
+COMMAND_LINE = ("cluster/_entrances/cli/", "cluster/_entrances/browser/prompt.py")
 REAL_PROCESSES = ("proc", "kubectl", "clients", "differential", "fidelity", "newer")
 """Folders of tests that need real processes. `newer` has the tests that `make conformance` runs against a cluster."""
 DRAWERS = ("utils", "common", "helpers", "types", "misc")
@@ -832,7 +840,7 @@ def layer_faults(module):
 
 
 def cli_imports(module):
-    if within(module.name, ("cluster._entrances.cli", "cluster._legacy")):
+    if within(module.name, ("cluster._entrances.cli", "cluster._entrances.browser.prompt", "cluster._legacy")):
         return []
     return [
         f"{module.where}:{line} uses {name}" for name, line in module.uses if within(name, ("cluster._entrances.cli",))
@@ -1032,7 +1040,7 @@ def test_a_planted_import_of_a_higher_layer_is_found(where, line):
 
 def test_the_library_leaves_the_terminal_to_the_command_line(modules):
     exceptions = (*PROGRAMS, *PARSE_OPTIONS, PRINTS_NOTICES)
-    library = [module for module in modules if not module.where.startswith(("cluster/_entrances/cli/", *exceptions))]
+    library = [module for module in modules if not module.where.startswith((*COMMAND_LINE, *exceptions))]
     wrong = [use for module in library for use in terminal_uses(module)]
     assert not wrong, "\n".join(wrong)
     assert stale(exceptions, terminal_uses, modules) == []

@@ -50,6 +50,7 @@ MODULES = {
     "history in JSON lines": "cluster._experiments.history.record",
     "history in msgpack": "cluster._experiments.history.msgpack_format",
     "scenario": "cluster._experiments.scenario.sections",
+    "link to a moment": "cluster._entrances.browser.moments",
     "lab": "cluster._course.labs.definition",
     "student's folder": "cluster._course.labs.submission",
     "rubric `safety`": "cluster._course.labs.rubrics",

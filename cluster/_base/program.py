@@ -44,12 +44,14 @@ def program_anywhere() -> str:
     return "capstan" if found.is_absolute() and found.resolve() == script else shlex.quote(str(script))
 
 
-def called_as(name: str) -> None:
-    """Makes `program` return `name` from now on; "" lets it work the words out again."""
+def called_as(name: str, *, only_here: bool = False) -> None:
+    """Makes `program` return `name` from now on; "" lets it work the words out again. With `only_here`, commands are
+    typed in no other folder than the current one."""
     global _name, _only_in
     _name, _only_in = name, None
     script = Path(*shlex.split(name)[-1:])
-    if script.name == "launch.py" and not script.is_absolute() and script.exists():
+    is_relative = script.name == "launch.py" and not script.is_absolute() and script.exists()
+    if only_here or is_relative:
         _only_in = Path.cwd()
 
 

@@ -6,6 +6,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.checkers.failover": ("", "LEADER_LOSS_ACTIONS=@unused_checks NODE_LOSS_ACTIONS=@unused_checks"),
     "cluster.cli.main": ("cluster._entrances.cli.command_table", ""),
     "cluster.experiments.evidence": ("", "COUNTED=@unused_checks"),
+    "cluster.ui.server": ("cluster._entrances.ui.asset_files cluster._entrances.ui.stream", ""),
     "cluster.program": ("cluster._base.libraries", ""),
     "cluster.report.failover_clocks": ("", "NODE_LOSS_ACTIONS=@unused_checks"),
     "cluster.report.fault_bands": ("", "CUTS=@unused_checks"),

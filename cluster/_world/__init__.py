@@ -17,6 +17,7 @@ the bus. `refusals` ends those at once whose server's process has ended on a run
 the store's members the stalls of TCP. `decisions` is the form in which a component records why it has acted,
 `hindrances` records what the rules of faults have hit, and `reasons` lists all events that explain something.
 `raft_summary` is what a journal keeps of Raft's messages, and `message_filter` chooses messages for a reader.
+`timer_notes` notes the timers that the map draws, and `in_process` lists the clusters that a browser serves.
 `held_faults` is the record of the faults in force, which both worlds keep.
 `routine` times the periodic work that a simulation may skip. `cpu` is the finite CPU of a simulated machine.
 `starvation` decides when the real machine is too busy for the cluster's timers.

@@ -6,6 +6,7 @@ from cluster._world.decisions.values import CHANGE, DECISION
 from cluster._world.hindrances import HINDERED
 from cluster._world.retransmission import AWAITS_RETRANSMISSION
 from cluster._world.starvation import STARVED
+from cluster._world.timer_notes import TIMER
 
 WITNESSED = "witnessed"
 """An apiserver's watch has shown `changes`, each with the fields of a `Change` in their order. They stand in for the
@@ -19,4 +20,4 @@ DOWN = "down"
 
 OF_PROCESSES = ("boot", "crash", "exit", "exited", "pause", "resume", "poweroff", "poweron", "remove", "wipe")
 OF_FAULTS = ("heal", "expire", HINDERED, AWAITS_RETRANSMISSION)
-REASONS = frozenset((DECISION, CHANGE, WITNESSED, UNANSWERED, DOWN, STARVED, "role", *OF_PROCESSES, *OF_FAULTS))
+REASONS = frozenset((DECISION, CHANGE, WITNESSED, UNANSWERED, DOWN, STARVED, TIMER, "role", *OF_PROCESSES, *OF_FAULTS))

@@ -263,6 +263,16 @@ class Node:
             return raft_leader.deadline(state)
         return state.election_at if state.promotable else inf
 
+    def votes(self) -> tuple[dict[str, bool], int]:
+        """Returns the answers that its present campaign has got, and the number of voters."""
+        return dict(self._state.votes), len(self._state.peers()) + 1
+
+    def quorum_timer(self) -> tuple[float, float]:
+        """Returns when a majority last answered this leader, and when it steps down unless one does again."""
+        state = self._state
+        since = state.now - raft_leader.quorum_silence(state)
+        return since, since + state.election_timeout.longest if state.config.check_quorum else inf
+
     def tick(self, now: float, *, was_stalled: bool = False) -> None:
         """Time has passed; before `deadline` this does nothing. `was_stalled`: this member itself did not run for
         longer than a heartbeat, so the silence of others may be its own: they get another chance to answer."""

@@ -92,6 +92,7 @@ def test_all_of_getting_started(tmp_path):
     test_getting_started.type_without_kubectl(tmp_path, "sim")
 
 
+@pytest.mark.soak
 def test_the_guide_prints_what_it_shows(tmp_path):
     with clone_in(tmp_path) as clone:
         for step in steps_of("docs/guides/time.md"):

@@ -4,7 +4,7 @@ import pytest
 
 from cluster._experiments.scenario import files
 from tests.proc.harness import PATIENCE, until
-from tests.proc.test_simulated_cluster import now, simulated
+from tests.proc.test_simulated_cluster import WEB, now, simulated
 from tests.proc.test_ui import Tab, serving
 
 pytestmark = pytest.mark.proc
@@ -50,4 +50,43 @@ def test_a_cut_is_stepped_taken_back_and_compared(tmp_path):
         until(lambda: not ui.broken())  # its 30 seconds are over
         tab.press("#time-stop")
         tab.sees("#time-run")
+        assert tab.errors == []
+
+
+SMALLEST_TEXT = """Math.min(...[...document.querySelectorAll('main *')].filter((each) => each.checkVisibility()
+  && [...each.childNodes].some((node) => node.nodeType === 3 && node.data.trim()))
+  .map((each) => parseFloat(getComputedStyle(each).fontSize)))"""
+CUT_OFF = """[document.documentElement, ...document.querySelectorAll('.map, .map-machine, aside, #sentence')]
+  .filter((each) => each.scrollHeight > each.clientHeight + 1 || each.scrollWidth > each.clientWidth + 1)
+  .map((each) => each.textContent)"""
+
+
+def test_the_projector_shows_pods_timers_and_votes_in_large_type(tmp_path):
+    with (
+        simulated(tmp_path, "--profile", "kubernetes") as shell,
+        serving(shell) as ui,
+        Tab(tmp_path / "profile", PATIENCE) as tab,
+    ):
+        shell.run(*WEB)
+        shell.run("time", "step", "5s")
+        shell.run("poweroff", "worker-1")
+        shell.run("time", "step", "25s")
+        tab.size(1366, 768)
+        tab.open(ui.next_address(), "document.querySelector('.map-machine.is-leader')")
+        tab.press("#view-projector")
+        tab.sees("[data-name=worker-1] .timer-node-grace", "NotReady in")  # it was noted before the page opened
+        tab.sees("[data-name=worker-1]", "API: Readyin truth: off")
+        tab.key("ArrowRight")
+        tab.sees("#sentence", "marked the node NotReady")
+        shell.run("time", "step", "6s")
+        tab.sees("[data-name=worker-1] .map-pod.is-gone + .timer-toleration", "evicted in 29")
+        tab.key("c")
+        until(lambda: shell.control("status")["rules"])
+        shell.run("time", "step", "--kind", "raft.prevote")
+        tab.sees(".map-tally", "1 of 3 votes")
+        tab.until("document.querySelector('canvas').dataset.kinds.includes('raft.prevote')")
+        tab.sees(".projector aside", "Minority")
+        assert (tab.ask(SMALLEST_TEXT), tab.ask(CUT_OFF)) == (16, [])
+        tab.key("ArrowLeft")
+        tab.until("!document.querySelector('.map-link.is-fail') && document.querySelector('.timer-toleration')")
         assert tab.errors == []

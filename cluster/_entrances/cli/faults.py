@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, replace
 from pathlib import Path
-from random import Random
 from typing import Any
 
 import click
 
+from cluster._base.chance import new_random
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
@@ -77,13 +77,13 @@ def _tidy(text: str) -> str:
 def _opened(name: str) -> AbstractAsyncContextManager[RunningCluster]:
     context = click.get_current_context(silent=True)
     words = context.meta.get("typed", ()) if context else ()
-    return opened(name, Random().getrandbits(32), shlex.join(words))
+    return opened(name, new_random().getrandbits(32), shlex.join(words))
 
 
 async def _names(running: RunningCluster, words: Sequence[str]) -> list[str]:
     """Returns what the targets of a network fault mean now. Entries get these names, so nothing is drawn twice."""
     return _as_targets(
-        await running.injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends")
+        await running.injector.resolver.resolve([parse(_tidy(word)) for word in words], new_random(), "ends")
     )
 
 
@@ -205,7 +205,7 @@ class HostCommand:
         self._reject_host_names(target, hosts)
         resolver, choose = running.injector.resolver, target.amount in ("one", "count")
         wanted = replace(target, amount="all") if choose else target
-        names = await resolver.resolve((wanted,), Random(), "ends" if self.power else "any")
+        names = await resolver.resolve((wanted,), new_random(), "ends" if self.power else "any")
         names = tuple(dict.fromkeys(map(resolver.machine, names))) if self.power else names
         states = {name: {hosts[host]["state"] for host in _hosts_of(name, hosts)} for name in names}
         usable = await self._usable(running, states)
@@ -216,7 +216,7 @@ class HostCommand:
             remedy = f"{self.action} is for hosts that are {right}"
             remedy += "; `heal --all` brings dead ones back" * (found == "dead")
             raise UsageError(text, place=self.action, remedy=remedy, status=1)
-        chosen = select_amount(usable, target, Random()) if choose else usable
+        chosen = select_amount(usable, target, new_random()) if choose else usable
         by_role = len(names) > 1 and any(term.role != "name" or term.machine for term in target.included)
         by_role = by_role or names_pods((target,))
         says_more = (by_role or target.amount != "all") and len(target.included) + len(target.excluded) <= FEW
@@ -240,7 +240,7 @@ class HostCommand:
         self, running: RunningCluster, names: Sequence[str], shape: ClusterShape, more: Mapping[str, Any]
     ) -> ActionResult:
         step = read({self.action: list(names), **more}, shape, self.action).timeline[0]
-        return await running.injector.act(step, Random())
+        return await running.injector.act(step, new_random())
 
 
 async def _still_on(running: RunningCluster, machines: Sequence[str], alive: Sequence[str]) -> list[str]:
@@ -398,7 +398,7 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
     Each group is a target, as for `isolate`; `rest` is every machine that no other group names."""
     sides = [(side,) for side in parse_groups(_tidy(groups))]
     async with _opened(cluster) as running:
-        named = [_as_targets(side) for side in await running.injector.resolver.resolve_groups(sides, Random())]
+        named = [_as_targets(side) for side in await running.injector.resolver.resolve_groups(sides, new_random())]
         for i in range(len(named) - 1 if one_way else 1):
             await _inject(running, "partition", "partition", {"between": named[i:], "oneWay": one_way}, flags)
         await warn_of_unreached(running.session)

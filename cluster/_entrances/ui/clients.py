@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import secrets
 from contextlib import suppress
 from itertools import count
 
+from cluster._base.chance import new_random
 from cluster._base.errors import StatusError
 from cluster._entrances.ui.ledger import LOCAL_READ, ROWS, WRITE, failure
 from cluster._entrances.ui.picture import Picture
@@ -25,7 +25,7 @@ class Clients:
         self.wanted: bool | None = None
         self._context = context
         self._picture = picture
-        self._key = f"/ui/{secrets.token_hex(4)}"
+        self._key = f"/ui/{new_random().getrandbits(32):08x}"
         self._values = count(1)
         self._on = asyncio.Event()
         self._machines: set[str] = set()
@@ -40,6 +40,7 @@ class Clients:
             return
         async with asyncio.TaskGroup() as group:
             while await self._on.wait():
+                self._picture.renew()
                 sides = (side["machines"] for side in self._picture.values.get("sides", ()))
                 for machines in (*((master,) for master in masters(spec)), *sides):
                     if not machines or self._machines.intersection(machines):

@@ -13,12 +13,13 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.addresses import split_machine
-from cluster._base.cluster_names import HUB
+from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._base.config import OWN_KEY_SPACE
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.gym import moves
 from cluster._entrances.ui import cluster_time
 from cluster._entrances.ui.clients import Clients
+from cluster._entrances.ui.flights import SLOW, Flights
 from cluster._entrances.ui.network import Fault
 from cluster._entrances.ui.picture import HIDDEN, Picture
 from cluster._entrances.ui.requests import Requests
@@ -34,10 +35,13 @@ from cluster._kubernetes.api.federation import names
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.session import Session, hides_faults
 from cluster._library.simulation.client.clock import on_clock, sleep_in_real_time
-from cluster._library.simulation.control import TimeControl, state_of
+from cluster._library.simulation.control import FASTEST, TimeControl, state_of
+from cluster._library.simulation.files import simulated_time
+from cluster._world.in_process import IN_PROCESS
 from cluster._world.proc.journal import journal_files, read_one
 from cluster._world.proc.journal_tail import JournalTail
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.reason_files import read_latest
 from cluster._world.proc.supervisor.control_protocol import STATES
 from cluster._world.rpc import Rpc
 from store.client.client import StoreClient
@@ -45,6 +49,7 @@ from store.client.client import StoreClient
 TICK = 0.1
 """Seconds between two looks at the journals."""
 STATUS_TIMEOUT = 1.0
+_RECALLED_BYTES = 1_000_000
 _SHORTEST_COUNT = 0.5
 """Messages a second are counted over at least so many of the cluster's seconds."""
 POLICIES = (
@@ -89,12 +94,17 @@ class Connection:
         self._members: dict[str, _Observed] = {}
         self._publish = publish
         self._tail = JournalTail()
+        self._flights = Flights()
         self._journals: list[Path] = []
         self._counting = False
         self._asked_at = -math.inf
         self.time: Mapping[str, Any] | None = None
         """The time of a simulated cluster, as the page's controls show it."""
         self._leash = ""
+        self._is_repeated = self.world.layout.control in IN_PROCESS
+        """Whether a link may repeat what this connection sends, which must then not depend on real time."""
+        if self._is_repeated:
+            picture.renew = self._renew
         self._leader_found: dict[Picture, asyncio.Event] = defaultdict(asyncio.Event)
 
     @property
@@ -188,11 +198,38 @@ class Connection:
             await self.refresh()
         finally:
             self._picture.catching_up = False
+        self._recall()
         values = self._picture.world_states()
         self._note_power([each for each in events if values.get(each["data"].get("machine")) == {"down"}])
         await self._ask_members()
         self.show_round()
         return seen
+
+    def _recall(self) -> None:
+        """A timer of five minutes may have been noted long before. The journals are followed only from now on."""
+        picture = self._picture
+        machines = picture.world_machines().items()
+        of_masters = [host for host, machine in machines if split(machine)[1].startswith("master-")]
+        running = [
+            host
+            for host in of_masters
+            if picture.of(cluster_of(host)).values[f"host/{split(host)[1]}"]["state"] != "down"
+        ]
+        picture.recall(read_latest(self.world.layout.reasons, running, _RECALLED_BYTES).records)
+
+    def _take_records(self, now: float) -> None:
+        records = self._tail.read()
+        self._picture.records(now, records)
+        if self.time is not None:
+            is_slow = self.time["stopped"] or (self.time["speed"] != FASTEST and float(self.time["speed"]) <= SLOW)
+            shows = is_slow and not self._picture.concealed
+            self._picture.put("flights", self._flights.take(now, records, self._picture.machine_of) if shows else None)
+
+    def _renew(self) -> None:
+        if self.world.is_connected() and (time := simulated_time(self.session.folder)) is not None:
+            self._tail.follow(self._journals)
+            self._take_records(time.seconds)
+            self._publish(time.seconds)
 
     def _note_power(self, events: Sequence[Mapping[str, Any]]) -> None:
         """Passes on which machines have lost power, since no kubelet records the end of their containers."""
@@ -263,7 +300,7 @@ class Connection:
         with on_clock(None):
             while True:
                 now = await self._read_time()
-                self._picture.records(now, self._tail.read())
+                self._take_records(now)
                 self._picture.put("clients", bool(self.clients.wanted))
                 self._publish(now)
                 await asyncio.sleep(TICK)
@@ -280,11 +317,14 @@ class Connection:
         stepped is asked at once."""
         began = self.world.time()
         while True:
-            await sleep_in_real_time(TICK if self.time and self.time["stopped"] else 1.0)
+            if self._is_repeated:
+                await asyncio.sleep(1.0)
+            else:
+                await sleep_in_real_time(TICK if self.time and self.time["stopped"] else 1.0)
             if self.world.time() > self._asked_at:
                 await self._ask_members()
                 self._tail.follow(self._journals)
-                self._picture.records(self.world.time(), self._tail.read())
+                self._take_records(self.world.time())
             if (seconds := self.world.time() - began) >= _SHORTEST_COUNT:
                 self._picture.count_traffic(seconds)
                 began += seconds
@@ -313,7 +353,8 @@ class Connection:
                     del fields["name"]
                     if picture.engine in OWN_KEY_SPACE and isinstance(store, StoreClient):
                         fields |= await store.router.log_outline(name, STATUS_TIMEOUT)
-            self._picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
+            self._picture.renew()
+            self._take_records(self.world.time())  # what is older than the answer comes first
             picture.catching_up = not found.is_set()  # on a busy machine it may not answer at first
             picture.member(self.world.time(), name, **fields)
             picture.catching_up = False

@@ -14,7 +14,6 @@ from cluster._base.documents.dumper import Dumper
 from cluster._base.units import format_duration
 from cluster._entrances.ui import objects
 from cluster._entrances.ui.watched import AT_LEAST, WITHIN, Watched, availability, workload_names
-from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.application import with_objects
 from cluster._experiments.scenario.model import ClusterShape, Scenario
@@ -108,6 +107,8 @@ class Draft:
 
     def set_checks(self, checks: Sequence[str]) -> None:
         """UsageError, and no change, if one of them cannot judge this scenario."""
+        from cluster._experiments.checkers.registry import CHECKS
+
         checks = tuple(dict.fromkeys(checks))
         reader.read(replace(self, checks=checks, edited=True).text(), NAME, None, CHECKS)
         self.checks, self.edited = checks, True
@@ -186,6 +187,8 @@ class Draft:
 
     @staticmethod
     def _needs_store(check: str) -> bool:
+        from cluster._experiments.checkers.registry import CHECKS
+
         return check == "converged" or (check in CHECKS and "operations" in CHECKS[check].looks_at)
 
     def _sites(self, asked: Watched) -> int:

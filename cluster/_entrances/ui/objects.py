@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from cluster._experiments.report.map_data import node_on_map, pod_on_map
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.core.printers import pod_status
 from cluster._kubernetes.api.federation import names
@@ -48,7 +49,12 @@ def summary(kind: str, obj: Object) -> dict[str, Any]:
     if kind == "Node":
         ready = _holds(obj, "Ready")
         text = ("Ready" if ready else "NotReady") + (", cordoned" if spec.get("unschedulable") else "")
-        return found | {"status": text, "tone": "ok" if ready else "fail", "zone": views.node_zone(obj)}
+        return found | {
+            "status": text,
+            "tone": "ok" if ready else "fail",
+            "zone": views.node_zone(obj),
+            **node_on_map(obj),
+        }
     if kind == "Service":
         return found | {"status": spec.get("clusterIP") or spec.get("externalName") or spec.get("type", "")}
     if kind == "Ingress":
@@ -110,7 +116,7 @@ def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
         state = next(iter(now.get("state") or ()), "waiting")
         containers.append([container["name"], container.get("image", ""), state, now.get("restartCount", 0)])
     text = marked_status(text, pod)
-    found = {"status": text, "tone": tone, "node": spec.get("nodeName") or "", "containers": containers}
+    found = {"status": text, "tone": tone, "containers": containers, **pod_on_map(pod)}
     found["uid"] = uid_of(pod)
     if status.get("phase") == "Failed":
         found["ended"] = True

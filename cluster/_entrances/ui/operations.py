@@ -7,9 +7,10 @@ import re
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext, suppress
 from dataclasses import asdict, dataclass, field
+from functools import cached_property
 from itertools import count
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import UsageError
@@ -23,17 +24,14 @@ from cluster._entrances.ui import cluster_time
 from cluster._entrances.ui.clicks import apply_entry
 from cluster._entrances.ui.history import State, embedded, encode
 from cluster._entrances.ui.live import Live
-from cluster._entrances.ui.offers import offers
-from cluster._entrances.ui.runs import Runs, catalogue, recording
-from cluster._entrances.ui.survival import fault_choices
-from cluster._entrances.ui.why import chain_in_cluster, chain_in_run
-from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
 from cluster._library.connection.session import SPEC, Session, folder
 from cluster._library.simulation.control import TimeControl
-from cluster._survive.sources.running_cluster import refuse_gym
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
+
+if TYPE_CHECKING:
+    from cluster._entrances.ui.runs import Job, Runs
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,14 +67,13 @@ class Operations:
     """`first`: the cluster that a new page shows."""
 
     def __init__(self, first: str, notify: Callable[[], None]) -> None:
-        self.runs = Runs(notify)
         self._first = first
         self._notify = notify
         self._clusters: dict[str, Live] = {}
         self.reading: dict[str, Operation] = {
             "moment": self._moment,
             "clusters": self._overview,
-            "catalogue": lambda body: asyncio.to_thread(catalogue),
+            "catalogue": self._catalogue,
             "known-checks": self._known_checks,
             "offered-checks": self._offered_checks,
             "find-runs": self._find_runs,
@@ -103,6 +100,21 @@ class Operations:
             "stop": lambda body: self.runs.stop(lambda job: job.id == body.id),
         }
 
+    @cached_property
+    def runs(self) -> Runs:
+        """They come with their first use, since they import half of Capstan, which a browser would have to wait for."""
+        from cluster._entrances.ui.runs import Runs
+
+        return Runs(self._notify)
+
+    def _jobs(self) -> Mapping[str, Job]:
+        return self.runs.jobs if "runs" in vars(self) else {}
+
+    async def _catalogue(self, body: Body) -> Any:
+        from cluster._entrances.ui.runs import catalogue
+
+        return await asyncio.to_thread(catalogue)
+
     def _names(self) -> list[str]:
         found = (where.name for where in visible_clusters() if (where / SPEC).exists())
         return sorted({self._first, *(name for name in found if re.fullmatch(r"[\w-]+", name))})
@@ -124,7 +136,7 @@ class Operations:
 
     def state(self, live: Live) -> State:
         """All that a page is sent without asking."""
-        runs = {f"run/{id}": encode(job.shown()) for id, job in self.runs.jobs.items()}
+        runs = {f"run/{id}": encode(job.shown()) for id, job in self._jobs().items()}
         time = {"time": live.shown_time} if live.shown_time else {}
         return {
             **live.history.current,
@@ -136,12 +148,18 @@ class Operations:
 
     async def rest(self) -> None:
         """No page is open: undo what pages have broken, and leave the clusters alone."""
-        await self.runs.stop(lambda job: bool(job.on))
+        if self._jobs():
+            await self.runs.stop(lambda job: bool(job.on))
         await asyncio.gather(*(live.close() for live in self._clusters.values()))
 
     async def _moment(self, body: Body) -> dict[str, Any]:
         if not body.run:
             return {"state": embedded(self.live(body.cluster).history.at(body.time))}
+        return await self._moment_of_run(body)
+
+    async def _moment_of_run(self, body: Body) -> dict[str, Any]:
+        from cluster._entrances.ui.runs import recording
+
         history, timeline = await asyncio.to_thread(recording, self.runs.finished(body.run).folder)
         return {"state": embedded(history.at(body.time)), "span": history.span() | {"timeline": timeline}}
 
@@ -155,16 +173,24 @@ class Operations:
         return {"more": await self.runs.find()}
 
     async def _survive_faults(self, body: Body) -> list[dict[str, str]]:
+        from cluster._entrances.ui.survival import fault_choices
+
         return fault_choices()
 
     async def _offered_checks(self, body: Body) -> dict[str, Any]:
+        from cluster._entrances.ui.offers import offers
+
         return offers(self.live(body.cluster).draft)
 
     async def _known_checks(self, body: Body) -> dict[str, str]:
+        from cluster._experiments.checkers.registry import CHECKS
+
         return {name: check.doc for name, check in sorted(CHECKS.items())}
 
     async def _why(self, body: Body) -> dict[str, Any]:
         """Returns the chain of causes of the subject `id`."""
+        from cluster._entrances.ui.why import chain_in_cluster, chain_in_run
+
         if body.run:
             run = self.runs.finished(body.run).folder
             return await asyncio.to_thread(chain_in_run, run, body.member, body.id, body.at)
@@ -197,7 +223,7 @@ class Operations:
 
     async def _heal(self, body: Body) -> dict[str, str]:
         live = self.live(body.cluster)
-        for job in self.runs.jobs.values():
+        for job in self._jobs().values():
             if job.on == live.name and not body.id:
                 job.stop()
         with live.in_cluster_time():
@@ -286,6 +312,8 @@ class Operations:
         return {"text": f"started {body.id or body.name}", "command": job.command, "run": job.id}
 
     async def _survive(self, body: Body) -> dict[str, str]:
+        from cluster._survive.sources.running_cluster import refuse_gym
+
         live = self.live(body.cluster)
         connection = live.connection
         refuse_gym(connection.session.folder)

@@ -1,13 +1,13 @@
 """What the page shows of a cluster, as plain values by key, made from what was observed.
 
-host/NAME  member/NAME  holder/LEASE  object/KIND/NAMESPACE/NAME  fault/ID  event/NUMBER
-cluster  problem  headline  links  traffic  sides  lastCut  round  labs
+host/NAME  member/NAME  holder/LEASE  object/KIND/NAMESPACE/NAME  fault/ID  event/NUMBER  timer/KEY
+cluster  problem  headline  latest  links  traffic  flights  sides  lastCut  round  labs
 """
 
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster._base.addresses import BALANCER
@@ -15,11 +15,13 @@ from cluster._entrances.ui import explain, network, objects
 from cluster._entrances.ui.application import Answer, Application
 from cluster._entrances.ui.ledger import Ledger
 from cluster._entrances.ui.network import Fault, Side
+from cluster._experiments.report.map_data import TIMER_EVENTS, Timers
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.meta import name_of, namespace_of
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION, decision_of
 from cluster._world.journal import DELIVER, DROP, Record
+from cluster._world.journal_text import describe
 
 KEPT_EVENTS = 100
 """The page keeps so many of the API's Events, and as many of the user's decisions and of the other events. So a
@@ -64,6 +66,11 @@ class Picture:
         self._application = Application(self._show_object)
         self._commits: deque[tuple[float, int]] = deque([(0.0, 0)])
         """When the highest commit index was first seen to be what, from the latest that is _LAG_SECONDS old."""
+        self.renew: Callable[[], None] = lambda: None
+        """Brings it up to the present, where what is done by it must not depend on when it was last drawn."""
+        self._timers = Timers()
+        self._latest: Record | None = None
+        self._worded: Record | None = None
         self.catching_up = False
         """True while a new connection learns the state, in which what it finds did not happen just now."""
 
@@ -112,6 +119,7 @@ class Picture:
         """Forgets all but the events. The faults with the origin `healed` have ended, and the others may go on."""
         self.faults(now, [fault for fault in self._faults if fault.origin != healed])
         self._faults, self._application, self._commits = (), Application(self._show_object), deque([(0.0, 0)])
+        self._timers, self._latest = Timers(), None
         for name in [*self.machine_of, *self._members]:
             self.remove_host(name)
         for key in [key for key in self.values if not key.startswith(("event/", "problem", "links"))]:
@@ -135,6 +143,8 @@ class Picture:
             if before["state"] == "down" and self._members.get(name, {}).get("role") == "leader":
                 self.member(now, name, role="follower")
         self.machine_of[name] = machine
+        if state == "down":  # a process that is killed notes nothing
+            self.take_timer((now, 0, name, 0, "crash", {}))
         shown: dict[str, Any] = {"machine": machine, "state": state}
         if program:
             shown["program"] = program
@@ -186,10 +196,26 @@ class Picture:
                 self._messages[record[6], record[2], event] += 1
             elif event in ("role", "log") and record[2] in self._members:
                 self.member(now, record[2], **record[5])
-            elif event == DECISION and record[5]["rule"].startswith(own_words.PREFIX):
-                decision = decision_of(record[5])
-                rule = own_words.as_stated(decision)[0]
-                self.event(now, "decision", f"{record[2]} {own_words.sentence(decision)}", code=rule)
+            elif event in TIMER_EVENTS:
+                self.take_timer(record)
+            elif event == DECISION:
+                self._take_decision(now, record)
+
+    def take_timer(self, record: Record) -> None:
+        for key, timer in self._timers.take(record).items():
+            self.put(f"timer/{key}", None if self.concealed else timer)
+
+    def _take_decision(self, now: float, record: Record) -> None:
+        if record[5]["rule"].startswith(own_words.PREFIX):
+            decision = decision_of(record[5])
+            rule = own_words.as_stated(decision)[0]
+            self.event(now, "decision", f"{record[2]} {own_words.sentence(decision)}", code=rule)
+        self.take_latest(record)
+
+    def take_latest(self, decision: Record) -> None:
+        """Keeps the newest decision. It is put into words only when it is shown, since they come by the thousand."""
+        if not self.concealed and (self._latest is None or decision[:2] > self._latest[:2]):
+            self._latest, self.outdated = decision, True
 
     def count_traffic(self, seconds: float) -> None:
         """Messages a second since the last call. By "A B" in sorted order: arrived at B, arrived at A, lost."""
@@ -252,6 +278,9 @@ class Picture:
         self.outdated = True
 
     def _derive(self) -> None:
+        if (latest := self._latest) is not None and latest is not self._worded:
+            self._worded, text = latest, f"{latest[2]} {describe(DECISION, latest[5])}"
+            self.put("latest", {"time": latest[0], "text": text[:MAX_TEXT]})
         members = self.members()
         for name, member in members.items():
             self.put(f"member/{name}", member)

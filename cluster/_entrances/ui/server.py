@@ -11,7 +11,6 @@ import asyncio
 import socket
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
-from pathlib import Path
 from typing import Any
 
 import orjson
@@ -19,20 +18,18 @@ from aiohttp import WSCloseCode, web
 
 from cluster._base.config import parse
 from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.ui.asset_files import TYPES, asset_files
 from cluster._entrances.ui.guards import ADDRESS, REPORT_POLICY, TOKEN_HEADER, Guards, add_headers
-from cluster._entrances.ui.history import State, difference, embedded, encode
+from cluster._entrances.ui.history import encode
 from cluster._entrances.ui.live import Live
 from cluster._entrances.ui.operations import Body, Operations
+from cluster._entrances.ui.stream import send_changes
 from cluster._library.experiments.runs import COMPARISON, PAGE
 
 GRACE = 3.0
 """Seconds without any page after which faults are healed: loading the page again takes less."""
 HEARTBEAT = 30.0
-FRAME = 1 / 30
 MAX_BODY = 1 << 20
-TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
-OWN, REPORT = Path(__file__).with_name("assets"), Path(__file__).parents[2] / "_experiments" / "report" / "assets"
-SHARED = ("theme.css", "map.css", "map.js", "log_cells.css", "log_cells.js", "chain.css", "chain.js")
 
 
 class Server:
@@ -40,7 +37,7 @@ class Server:
         self._guards = guards
         self._read_only = read_only
         self._operations = Operations(cluster, self._notify)
-        self._assets = {f.name: f for f in (*OWN.iterdir(), *(REPORT / n for n in SHARED)) if f.suffix in TYPES}
+        self._assets = asset_files()
         self._pages: dict[web.WebSocketResponse, asyncio.Event] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._resting: asyncio.Task[None] | None = None
@@ -112,21 +109,12 @@ class Server:
         return page
 
     async def _send(self, page: web.WebSocketResponse, live: Live, changed: asyncio.Event, member: str) -> None:
-        """A page that reads slowly gets the present next, and not all that it has missed."""
         if self._resting is not None:
             await asyncio.wait((self._resting,))
         live.open()
         about = {"page": encode({"cluster": live.name, "member": member, "readOnly": self._read_only, "grace": GRACE})}
-        sent: State = {}
         with suppress(ConnectionError):
-            while True:
-                changed.clear()
-                state = self._operations.state(live) | about
-                if news := difference(sent, state):
-                    await page.send_str(orjson.dumps(embedded(news)).decode())
-                sent = state
-                await asyncio.sleep(FRAME)
-                await changed.wait()
+            await send_changes(lambda: self._operations.state(live) | about, changed, page.send_str)
 
     def _plan_rest(self) -> None:
         if self._timer is not None:

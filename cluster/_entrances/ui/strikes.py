@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from itertools import count
-from random import Random
 from typing import Any
 
+from cluster._base.chance import new_random
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.ui.draft import Click
 from cluster._entrances.ui.network import Fault
@@ -82,7 +82,7 @@ class Strikes:
 
     async def strike(self, step: Step, click: Click) -> ActionResult:
         async with self._lock_for(ACTIONS[step.action]):
-            result = await self._injector.act(step, Random())
+            result = await self._injector.act(step, new_random())
             if result.undo is not None:
                 self.active[f"click-{next(self._numbers)}"] = Strike(
                     step.action, result, click, click.time + step.lasting

@@ -85,6 +85,7 @@ class Watches:
             await asyncio.sleep(self._quiet)
 
     def _promising(self, client: Client) -> list[str]:
+        self._picture.renew()
         values, names = self._picture.values, list(client.servers.names)
         sides = (side for side in values.get("sides", ()) if side["tone"] != "fail")
         machines = [machine for side in sides for machine in side["machines"]]

@@ -19,8 +19,10 @@ from cluster._entrances.ui.network import CUT, Fault
 from cluster._entrances.ui.objects import Object
 from cluster._entrances.ui.picture import Picture
 from cluster._experiments.report.beliefs import JOURNAL_EVENTS, Beliefs, Spread, readiness_word
+from cluster._experiments.report.map_data import TIMER_EVENTS
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
+from cluster._world.decisions.values import DECISION
 from cluster._world.faults import Link
 from cluster._world.journal import DELIVER, DROP, Record
 from cluster._world.member_world import renamed
@@ -109,6 +111,16 @@ class WorldPicture(Picture):
                 self.beliefs.record(record[5].get("machine") or in_world(cluster_of(host), own), event, record[5])
                 self.outdated = True
             Picture.records(part or self, now, ((*record[:2], plain, *record[3:]),))
+
+    def recall(self, reasons: Iterable[Record]) -> None:
+        """Takes the timers and the latest decision from the records of before the page's connection."""
+        for record in sorted(reasons, key=lambda record: record[0]):
+            part, plain = self._part(record[2])
+            record = (*record[:2], plain, *record[3:])
+            if record[4] in TIMER_EVENTS:
+                (part or self).take_timer(record)
+            elif record[4] == DECISION:
+                (part or self).take_latest(record)
 
     def count_traffic(self, seconds: float) -> None:
         super().count_traffic(seconds)

@@ -46,10 +46,15 @@ class ActiveFault:
     in_force_at: float = -math.inf
 
 
+OnSay = Callable[[str], None]
+
+
 class Timeline:
     def __init__(self, context: RunContext, observer: Observer) -> None:
         self.context = context
         self.observer = observer
+        self.on_say: OnSay | None = None
+        """It gets the text of each entry `say`."""
         self.resolver = TargetResolver(observer)
         self.conditions = ConditionEvaluator(observer, self.resolver)
         self.results: dict[int, ActionResult] = {}
@@ -182,6 +187,8 @@ class Timeline:
                 await asyncio.sleep(float(step.args["for"]))
             case "say":
                 self._log.add_timeline_event(str(step.args["text"]), step.place)
+                if self.on_say is not None:
+                    self.on_say(str(step.args["text"]))
             case "sync":
                 await self.context.world.sync_volumes()
                 self._log.add_timeline_event("all volumes are synced", step.place)

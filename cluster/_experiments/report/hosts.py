@@ -13,6 +13,7 @@ from cluster._experiments.history.run import Run
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION, decision_of
 from cluster._world.journal import RAFT, Record
+from cluster._world.timer_notes import TIMER
 
 UP, DOWN, PAUSED = "up", "down", "paused"
 _CHANGES: Mapping[str, str] = {"boot": UP, "crash": DOWN, "exit": DOWN, "pause": PAUSED, "resume": UP}
@@ -106,7 +107,7 @@ def _add_record(host: HostTimeline, record: Record) -> None:
             _add_log_terms(host, time, data.get("terms"))
     elif event == "cached" and type(data.get("revision")) is int:
         host.cached.append((time, data["revision"], record[1]))
-    elif event not in ("write", RAFT):
+    elif event not in ("write", RAFT, TIMER):
         _add_note(host, time, event, data)
 
 

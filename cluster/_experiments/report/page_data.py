@@ -23,10 +23,10 @@ from cluster._experiments.report.availability import operation_label
 from cluster._experiments.report.fault_bands import Band
 from cluster._experiments.report.hosts import HostTimeline, leaders_by_term
 from cluster._experiments.report.latency import OUTCOMES, Series
+from cluster._experiments.report.map_data import node_on_map, pod_on_map, timer_spans
 from cluster._experiments.report.messages import Message
 from cluster._kubernetes.api.coordination.holder import holder_of
-from cluster._kubernetes.api.meta import condition, deleting, key_of
-from cluster._kubernetes.api.views import pod_node, pod_phase, pod_ready
+from cluster._kubernetes.api.meta import key_of
 from cluster._world.raft_summary import SUMMARY_FIELDS
 
 Tables = dict[str, dict[str, Sequence[int]]]
@@ -254,20 +254,13 @@ def _objects_of_all_clusters(run: Run) -> list[dict[str, Any]]:
 
 
 def summarize_object(event: ObjectEvent) -> Any:
-    """{node, phase, ready, leaving, uid} of a Pod, {ready, off, taints} of a Node, a short text for other kinds."""
+    """Returns what the map needs of a Pod or a Node, and a short text for other kinds."""
     obj = event.object
     status = obj.get("status") or {}
     if event.kind == "Pod":
-        uid = obj["metadata"].get("uid", "")
-        return {
-            "node": pod_node(obj), "phase": pod_phase(obj), "ready": pod_ready(obj), "leaving": deleting(obj),
-            "uid": uid,
-        }  # fmt: skip
+        return {**pod_on_map(obj), "uid": obj["metadata"].get("uid", "")}
     if event.kind == "Node":
-        spec = obj.get("spec") or {}
-        taints = [f"{t.get('key', '')}:{t.get('effect', '')}" for t in spec.get("taints") or ()]
-        ready = str((condition(obj, "Ready") or {}).get("status", "Unknown"))
-        return {"ready": ready, "off": bool(spec.get("unschedulable")), "taints": taints}
+        return node_on_map(obj)
     if event.kind == "Lease":
         return f"held by {holder_of(obj)}"
     if event.kind in ("EndpointSlice", "Endpoints"):
@@ -307,6 +300,7 @@ def build_page_data(
         "containers": [
             [c.uid, c.name, c.node, c.since, None if math.isinf(c.until) else c.until] for c in container_runs(run)
         ],
+        "timers": timer_spans(run.records),
         "writes": api_writes(run),
         "objects": _objects_of_all_clusters(run),
     }

@@ -41,6 +41,7 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.workload import Patience
 from cluster._world.decisions.values import Decision, Earlier, Silence, Started, Trigger, record
 from cluster._world.host import Host
+from cluster._world.timer_notes import LEASE, OVERDUE, TAKEOVER, Timer, TimerNotes
 
 NAMESPACE = "kube-system"
 _EVENT_SOURCES = {"kube-scheduler": "default-scheduler"}
@@ -206,6 +207,7 @@ class Elector:
         self._subject = "leader:" + _COMPONENTS.get(name, name.removeprefix("kube-"))
         self._timing = timing
         self._renewals = host.routine.on_machine()
+        self._timers = TimerNotes(host)
         self.candidate = self._new_candidate(self._new_identity())
         client.fence = self._fence
 
@@ -251,7 +253,17 @@ class Elector:
             if self.candidate.holder != seen:
                 seen = self.candidate.holder
                 self._note("standby")
+            self._note_takeover()
             await asyncio.sleep(self._standby_pause())
+        self._timers.end_all()
+
+    def _note_takeover(self) -> None:
+        candidate, period = self.candidate, max(self._timing.leader_renew, self._timing.leader_retry)
+        is_overdue = asyncio.get_running_loop().time() > candidate.observed_at + OVERDUE * period
+        if is_overdue and candidate.holder not in ("", candidate.identity):
+            self._timers.show(Timer(TAKEOVER, "", candidate.observed_at, candidate.expires_at()))
+        else:
+            self._timers.end(TAKEOVER)
 
     def _reads_rarely(self, now: float) -> bool:
         """Returns whether this is a standby of rule 7 whose leader has renewed in time."""
@@ -295,6 +307,7 @@ class Elector:
             return False
         finally:
             self.candidate.stop_leading()
+            self._timers.end_all()
             for each in (renewal, task):
                 each.cancel()
             await asyncio.gather(renewal, task, return_exceptions=True)
@@ -313,10 +326,17 @@ class Elector:
                 async with asyncio.timeout_at(candidate.leading_until()):
                     await asyncio.sleep(due - loop.time())
                     due = loop.time() + period  # the time that a failed attempt took counts as waiting
+                    overdue = loop.call_later((OVERDUE - 1) * period, self._note_lease)
                     if await self._try_acquire_or_renew():
                         due = self._next_renewal(loop.time())
+                        overdue.cancel()
+                        self._timers.end(LEASE)
             except TimeoutError:
                 return
+
+    def _note_lease(self) -> None:
+        if (since := self.candidate.leading_since) is not None:
+            self._timers.show(Timer(LEASE, "", since, self.candidate.leading_until()))
 
     def _next_renewal(self, now: float) -> float:
         timing, sent = self._timing, self.candidate.leading_since

@@ -12,6 +12,7 @@ from cluster._base.config import Timing
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.view import View
+from cluster._world.timer_notes import Timer
 from cluster.controllers.plan import Object, Plan
 
 
@@ -75,6 +76,8 @@ class Controller:
     """The component that its Events name, where Kubernetes calls it otherwise than `name`."""
     paced: bool = False
     """A key stands for a whole set, which is read each time: the changes of a large one are taken in groups."""
+    timers: Callable[[str, Context], Iterable[Timer]] | None = None
+    """Returns the timers of a key that run after it was reconciled, for the map."""
 
     @property
     def observes(self) -> bool:

@@ -62,6 +62,7 @@ from cluster._kubernetes.controllers.pki_controllers import SigningKeyFiles, pki
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor, PlanFailed
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
+from cluster._world.timer_notes import TimerNotes
 from cluster.controllers.plan import DONE, Action, Create, Emit, Object, Plan
 
 LEASE = "kube-controller-manager"
@@ -212,6 +213,7 @@ class Runner:
         self._cache = cache
         self._executor = executor
         self._decisions = DecisionLog(host, controller.name)
+        self._timers = TimerNotes(host)
         self._memory: Any = None
         self._unobserved: deque[tuple[str, Object | None, Object | None]] | None = None
         """The changes that wait while a new memory is being filled."""
@@ -273,6 +275,7 @@ class Runner:
             self._leading = False
             self._memory = self._unobserved = None
             self._decisions.forget(self._decisions.waiting_keys())
+            self._timers.end_all()
 
     async def _observe_cache(self) -> None:
         """Shows the new memory each cached object as an addition, as an informer's first list would."""
@@ -359,11 +362,14 @@ class Runner:
         is_disabled = self._host.is_disabled
         if is_disabled("controller-manager") or is_disabled(self.controller.name):
             return DONE
+        context = self._context(key)
         try:
-            plan = self.controller.reconcile(self._cache, key, self._context(key))
+            plan = self.controller.reconcile(self._cache, key, context)
         except (ValueError, KeyError, TypeError, StatusError) as error:
             self._failed(key, Failure("reconcile", "", type(error).__name__, str(error)), None)
             return None
+        if self.controller.timers is not None:
+            self._timers.replace(key, self.controller.timers(key, context))
         return _without_new_pods(plan) if is_disabled("pod-creation") else plan
 
     async def _work(self, key: str, plan: Plan, free: asyncio.Semaphore) -> None:

@@ -12,6 +12,7 @@ Timestamps are only compared for equality, so the clocks of machines need not ag
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -21,6 +22,7 @@ from cluster._kubernetes.controllers.reasons import decided, seen, waiting
 from cluster._kubernetes.controllers.view import View
 from cluster._kubernetes.controllers.zones import Zones
 from cluster._world.decisions.values import Decision, Earlier, Silence, Trigger
+from cluster._world.timer_notes import NODE_GRACE, Timer
 from cluster.controllers.plan import Emit, Object, Patch, Plan, PlanBuilder, Update, Verify
 
 LEASE_NAMESPACE = "kube-node-lease"
@@ -398,6 +400,15 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list
     return [meta.name_of(new or old or {})]
 
 
+def _timers(key: str, ctx: Context) -> Iterator[Timer]:
+    """Yields the grace period of each Ready node whose renewal the passes have missed."""
+    memory: NodeHealthMonitor = ctx.memory
+    overdue = ctx.monotonic - ctx.timing.node_lease_renew - ctx.timing.node_monitor_period / 2
+    for name, last in memory.heartbeats.items() if key == MONITOR else ():
+        if last.observed_at < overdue and name not in memory.silent and views.node_ready(memory.known.get(name, {})):
+            yield Timer(NODE_GRACE, name, last.observed_at, last.observed_at + _grace(memory.known[name], ctx))
+
+
 CONTROLLER = Controller(
     name="node-lifecycle-controller",
     event_source="node-controller",
@@ -407,4 +418,5 @@ CONTROLLER = Controller(
     memory=NodeHealthMonitor,
     extra_keys=(MONITOR,),
     workers=8,
+    timers=_timers,
 )

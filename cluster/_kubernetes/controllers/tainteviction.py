@@ -19,6 +19,7 @@ from cluster._kubernetes.controllers.nodelifecycle_pods import conditions_patch
 from cluster._kubernetes.controllers.reasons import decided, seen, waiting
 from cluster._kubernetes.controllers.view import View
 from cluster._world.decisions.values import Decision
+from cluster._world.timer_notes import TOLERATION, Timer
 from cluster.controllers.plan import Delete, Emit, Object, Plan, PlanBuilder
 
 TARGET_MESSAGE = "Taint manager: deleting due to NoExecute taint"
@@ -132,6 +133,13 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     return [meta.key_of(pod) for pod in indexes.on_node(view, "Pod", meta.name_of(new))]
 
 
+def _running_timers(key: str, ctx: Context) -> list[Timer]:
+    timer: _Timer | None = ctx.memory.get(key)
+    if timer is None or timer.has_fired or meta.deleting(timer.pod):
+        return []
+    return [Timer(TOLERATION, key, timer.due - timer.reason.facts["seconds"], timer.due)]
+
+
 CONTROLLER = Controller(
     name="taint-eviction-controller",
     kinds=("Pod", "Node"),
@@ -139,4 +147,5 @@ CONTROLLER = Controller(
     reconcile=reconcile,
     memory=dict,
     workers=8,
+    timers=_running_timers,
 )

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Iterator, Sequence
-from random import Random
 
+from cluster._base.chance import new_random
 from cluster._base.cluster_names import split
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.name_ranges import listed
@@ -44,7 +44,7 @@ def lasts_no_time(option: str) -> UsageError:
 
 def new_seed() -> int:
     """Draws the seed of one strike. With the same one, a second `flip` would repair the first."""
-    return Random().randrange(1_000_000)
+    return new_random().randrange(1_000_000)
 
 
 def describe(row: Row) -> str:

@@ -16,7 +16,7 @@ from typing import Any
 from cluster._base import compiled
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.addresses import BALANCER, machine_ip
-from cluster._base.config import REPAIRED_RAFTOS, ClusterSpec
+from cluster._base.config import OWN_KEY_SPACE, REPAIRED_RAFTOS, ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._containers.images.registry import REGISTRY
 from cluster._experiments.execution.cluster_hosts import ready_timeout, wait_controllers, wait_nodes_ready
@@ -194,15 +194,23 @@ async def _up_simulated(where: Path, boot: Boot, seed: int) -> Booted:
         remember(where)
         started = time.monotonic()
         async with Session.at(where) as session:
-            note_spec(session.world, where / SPEC)
-            placed = placements(spec)
-            await asyncio.gather(*(session.world.start(p.name, p.machine, p.spec) for p in placed))
-            await complete(session, [p.name for p in placed], 0.0, wait=boot.wait)
+            await start_simulated_hosts(session, wait=boot.wait)
             await session.world.call("run", speed=1.0)
     except BaseException:
         simulator.stop(layout)
         raise
     return Booted(1, started, time.monotonic())
+
+
+async def start_simulated_hosts(session: Session, *, wait: bool = True, store_trace: float = 0.0) -> None:
+    """With `store_trace`, the store's members note their logs after each so many seconds."""
+    spec = session.spec
+    note_spec(session.world, session.folder / SPEC)
+    if store_trace and spec.engine in OWN_KEY_SPACE:
+        spec = replace(spec, store_options={"trace": store_trace, **spec.store_options})
+    placed = placements(spec)
+    await asyncio.gather(*(session.world.start(p.name, p.machine, p.spec) for p in placed))
+    await complete(session, [p.name for p in placed], 0.0, wait=wait)
 
 
 async def check(where: Path, boot: Boot) -> None:

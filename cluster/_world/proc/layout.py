@@ -30,6 +30,7 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import check_format, version_in
 from cluster._base.program import cluster_command
 from cluster._base.state_folder import PRIVATE, make_private_folder
+from cluster._world.in_process import IN_PROCESS
 
 ON_NODE = "CAPSTAN_ON_NODE"
 """A program in the network namespace of a node has this variable. It holds the `Layout.netns` of that cluster."""
@@ -300,6 +301,8 @@ class Layout:
 
     def is_up(self) -> bool:
         """Whether the cluster's processes hold the lock."""
+        if IN_PROCESS and self.control in IN_PROCESS:
+            return True
         try:
             with open(self.lock, "rb") as file:
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)  # shared: two that look do not see each other

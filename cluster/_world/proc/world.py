@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, nullcontext
 from dataclasses import asdict, replace
 from itertools import count
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import cluster_of
 from cluster._base.errors import UsageError
@@ -23,7 +23,6 @@ from cluster._world.journal import Record, latest_peer
 from cluster._world.member_world import MemberWorld
 from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.proc import reason_files
-from cluster._world.proc.host import HostHandle, build_host
 from cluster._world.proc.journal import GATHER, read_all, read_one
 from cluster._world.proc.layout import ON_NODE, Layout
 from cluster._world.proc.platform.sockets import nonblocking_unix_socket
@@ -36,9 +35,11 @@ from cluster._world.proc.supervisor.control_protocol import (
     error_from,
 )
 from cluster._world.proc.supervisor.standstill import StandstillWatch
-from cluster._world.proc.transport.curve_auth import CurveAuth
-from cluster._world.proc.transport.network_state import NetworkState
 from cluster._world.ruleset import Count
+
+if TYPE_CHECKING:
+    from cluster._world.proc.host import HostHandle
+    from cluster._world.proc.transport.curve_auth import CurveAuth
 
 PING_TIMEOUT = 60.0
 """Seconds, for a supervisor that hangs although it is not stopped."""
@@ -203,6 +204,10 @@ class ProcWorld:
         return [any_rule_from_data(data) for data in await self.call("rules")]
 
     async def join(self, name: Address, machine: str) -> Host:
+        from cluster._world.proc.host import build_host
+        from cluster._world.proc.transport.curve_auth import CurveAuth
+        from cluster._world.proc.transport.network_state import NetworkState
+
         if ON_NODE in os.environ and os.environ[ON_NODE] == str(self.layout.netns.resolve()):
             text = "this needs the cluster's message bus, which does not reach into a node of the pod network private"
             raise UsageError(text, remedy="use kubectl on the node, or call this outside of `run-on`", status=1)

@@ -13,11 +13,15 @@ const MOST_EVENTS = 60;
 // A member that stopped before the page opened has reported no figures, and those of a silent one may be old.
 const unheard = (role, term) => role === "silent" || (!term && (role === "down" || role === "paused"));
 
+export function RaftLogs() {
+  const draw = (element) => element && LogCells.draw(element, [all("member/").map(([name, member]) => ({ ...member, name }))]);
+  return html`<div class="log-cells" tabindex="0" role="group" aria-label="Logs of the members" ref=${draw} />`;
+}
+
 function Store() {
   const members = all("member/");
   const newest = Math.max(0, ...members.map(([, member]) => member.commit));
   const movable = shown().cluster?.engine === "raft" && !shown().labs?.["store-0"];
-  const drawLogs = (element) => element && LogCells.draw(element, [members.map(([id, member]) => ({ ...member, name: id }))]);
   const why = shown().cluster?.engine !== "eventual" && html`
     <button id="why-leader" class="quiet" onClick=${choose({ leader: "store" })}>${shown().headline?.leader ? "Why this leader?" : "Why no leader?"}</button>`;
   return html`<${Card} id="store" title="Members of the store" tools=${why}>
@@ -29,14 +33,14 @@ function Store() {
         <td>${movable && role === "follower" && html`<${Strike} class="quiet" entry=${{ moveLeader: id }} aria-label="Move here: ${id}">Move here<//>`}</td>
       </tr>`)}
     <//>
-    <div class="log-cells" tabindex="0" role="group" aria-label="Logs of the members" ref=${drawLogs} />
+    <${RaftLogs} />
   <//>`;
 }
 
 const listed = (names) => (names.length > 16 ? `${names.slice(0, 8).join(", ")} and ${names.length - 8} more` : names.join(", "));
 
 // The clients of a member that is apart are not served, although its side takes writes.
-const toneOf = (side) => (side.tone === "ok" && side.apart.length ? "unknown" : side.tone);
+export const toneOf = (side) => (side.tone === "ok" && side.apart.length ? "unknown" : side.tone);
 
 const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
   <h3>${sign(toneOf(side))} ${side.title}</h3>
@@ -121,11 +125,11 @@ export function Events() {
   <//>`;
 }
 
-export const Cluster = () => html`<div class="columns overview">
+export const Cluster = ({ Prompt }) => html`<div class="columns overview">
   <div class="stack">
     <${Card} id="network" title="Machines and links"
-      tools=${html`<span class="muted">Numbers: messages a second.${onlyAdded() ? "" : " Gold: elected."}${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
+      tools=${html`<span class="muted">Numbers: messages a second.${onlyAdded() ? "" : " ★: elected."}${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
     ${!onlyAdded() && html`<${Store} /><${LastCut} />`}
   </div>
-  <div class="stack"><${FollowedChain} />${!onlyAdded() && html`<${Gym} /><${Services} /><${Sides} />`}<${Faults} /><${Labs} /><${Events} /></div>
+  <div class="stack"><${FollowedChain} />${Prompt && html`<${Prompt} />`}${!onlyAdded() && html`<${Gym} />${!Prompt && html`<${Services} />`}<${Sides} />`}<${Faults} /><${Labs} /><${Events} /></div>
 </div>`;

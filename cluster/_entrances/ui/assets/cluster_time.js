@@ -3,9 +3,9 @@
 import { act, mayChange, model, toPresent, update } from "./model.js";
 import { Command, Text, html } from "./parts.js";
 
-const SPEEDS = ["0.001", "0.01", "0.1", "1", "10", "60", "max"];
+export const SPEEDS = ["0.001", "0.01", "0.1", "1", "10", "60", "max"];
 
-async function control(id, text = "") {
+export async function control(id, text = "") {
   const result = await act("time", { id, text, name: model.name });
   if (result && id !== "compare") toPresent();
   return result;

@@ -89,7 +89,7 @@ function podButton(cluster, [key, pod]) {
 
 function Machine({ cluster, machine, own }) {
   const process = ({ name: host, state, leads }) => html`<span class="is-${state}${state !== "down" && (leads || (host.startsWith("store") && machine.role === "leader")) ? " leads" : ""}"
-    title="${host}: ${state}">${ClusterMap.label(host, state)}</span>`;
+    title="${host}: ${state}">${MapCards.label(host, state)}</span>`;
   const chosen = choose({ machine: machine.name, inside: cluster.name });
   return html`<div class="part ${machine.off ? "is-off" : ""}">
     <button class="quiet" data-machine=${machine.name} aria-label="${machine.name} in ${titleOf(cluster.name)}${machine.note && `: ${machine.note}`}" onClick=${chosen}>

@@ -9,19 +9,22 @@ import { Logs } from "./logs.js";
 import { act, all, begin, mayChange, mayStrike, model, now, onlyAdded, shown, shownRun, showsFederation, travel, update, whole } from "./model.js";
 import { Overview } from "./overview.js";
 import { Command, Lasting, Strike, clock, html, name, sign } from "./parts.js";
+import { Projector } from "./projector.js";
 import { Draft, Runs, reportLink, runs, stopButton } from "./scenarios.js";
 import { Slider } from "./slider.js";
 import { Tables } from "./topology.js";
 import { Workloads } from "./workloads.js";
 
+// Without a server there are no runs and no other clusters, but lessons, a prompt and links.
+const Static = "static" in document.documentElement.dataset && await import("./static.js");
+
 const VIEWS = {
-  cluster: ["Cluster", () => html`<${showsFederation() ? Federation : Cluster} />`],
+  cluster: ["Cluster", () => html`<${showsFederation() ? Federation : Cluster} Prompt=${Static?.Prompt} />`],
+  projector: ["Projector", Projector],
   workloads: ["Workloads", Workloads],
   tables: ["Links and processes", Tables],
   logs: ["Logs", Logs],
-  draft: ["Your scenario", Draft],
-  runs: ["Runs", Runs],
-  overview: ["All clusters", Overview],
+  ...(Static ? { files: ["Your files", Static.Files] } : { draft: ["Your scenario", Draft], runs: ["Runs", Runs], overview: ["All clusters", Overview] }),
 };
 const OF_A_MOMENT = ["cluster", "workloads", "tables"];
 
@@ -38,10 +41,11 @@ function Header() {
   const faults = all("fault/", model.live).length;
   const clicks = draft?.clicks.length;
   return html`<header>
-    <h1><img src="/assets/icon.svg" alt="" width="26" height="26" /><span class="product">Capstan</span><span class="muted">${name(page?.cluster)}</span></h1>
+    <h1><img src="assets/icon.svg" alt="" width="26" height="26" /><span class="product">Capstan</span><span class="muted">${name(page?.cluster)}</span></h1>
     <nav aria-label="Views">${Object.entries(VIEWS).filter(([view]) => hasView(view)).map(([view, [title]]) => html`
       <button id="view-${view}" ref=${view === currentView() ? reveal : null} aria-current=${view === currentView() ? "page" : null} onClick=${() => update({ view })}>
         ${title}${view === "draft" && clicks > 0 && html` <span class="tag">${clicks}</span>`}</button>`)}</nav>
+    ${Static && html`<${Static.Share} />`}
     ${page?.readOnly ? html`<span class="tag">read-only</span>` : html`
       <button id="heal-all" class=${faults ? "heal" : ""} disabled=${!mayChange()} onClick=${() => act("heal")}>Heal all${faults ? ` (${faults})` : ""}</button>`}
   </header>`;
@@ -62,7 +66,7 @@ function advice() {
   const { headline, cluster, silence } = shown();
   const faults = all("fault/").map(([, fault]) => fault);
   const leader = shown()[`member/${headline?.leader}`]?.machine;
-  const clicks = !model.past && model.live.draft?.clicks.length > 0;
+  const clicks = !Static && !model.past && model.live.draft?.clicks.length > 0;
   const first = showsFederation() && whole().federation.clusters[1]?.name;
   const host = onlyAdded() && all("host/").length > 1 && all("host/")[0][0];
   const [id, fault, label] = first ? ["cut-member", { partition: ["cluster:hub", `cluster:${first}`] }, `Cut ${first} from the hub`]
@@ -79,7 +83,7 @@ function advice() {
   if (headline && cluster.gym) return [silence || "In the gym this page shows symptoms, and not their cause. Check also finds those that it cannot see."];
   if (!headline || !mayChange()) return [silence];
   const keep = clicks && html`<button id="keep" class="primary" onClick=${() => update({ view: "draft" })}>Keep as a scenario</button>`;
-  const text = whenFaultsEnd(faults) || (cluster.simulated ? "This cluster is simulated. Break something, stop its time, or go back."
+  const text = (!Static && whenFaultsEnd(faults)) || (cluster.simulated ? "This cluster is simulated. Break something, stop its time, or go back."
     : "These are real processes. Break something, and see what they do.");
   return [silence || text, html`${cut}${keep}`];
 }
@@ -115,9 +119,11 @@ function Page() {
   const { lost, spoken } = model;
   const view = currentView();
   const ofAMoment = OF_A_MOMENT.includes(view);
+  if (view === "projector" && !lost) return html`<${Projector} question=${Static && Static.lessonStop()} /><${Dialog} />`;
   return html`<${Header} />
     <main class="stack">
-      ${(ofAMoment || lost) && html`<${Futures} /><${Headline} />`}
+      ${Static && ofAMoment && !lost && html`<${Static.Top} />`}
+      ${((ofAMoment && (!Static || (shown().headline && !model.live.lesson))) || lost) && html`<${Futures} /><${Headline} />`}
       ${!lost && (ofAMoment || view === "logs") && html`<${Chooser} />`}
       ${!lost && (!ofAMoment || shown().headline) && html`<${VIEWS[view][1]} />`}
       <p class="spoken" role="status">${spoken}</p>
@@ -134,4 +140,4 @@ const draw = () => render(html`<${Page} />`, document.getElementById("page"));
 
 // Screen readers get the headline at most once a second.
 setInterval(() => summary()?.text !== model.spoken && update({ spoken: summary()?.text }), 1000);
-begin(draw, Object.keys(VIEWS));
+begin(draw, Object.keys(VIEWS), Static?.connection);

@@ -1,4 +1,4 @@
-// What the page knows, and its talk with the server (server.py). Keys and values of a state are those of picture.py.
+// What the page knows, and its talk with the server (server.py) or with what stands in its place. Keys and values of a state are those of picture.py.
 
 export const model = {
   live: {},
@@ -23,6 +23,7 @@ let draw;
 let views;
 let due = false;
 let socket;
+let local; // the connection of a page without a server: {post, open}
 let token = sessionStorage.getItem("token") || "";
 
 // The address says what is shown. It never holds the token, so it can be bookmarked and handed on.
@@ -30,20 +31,22 @@ function address() {
   const { id = "", name = "" } = model.view === "logs" ? model.log : {};
   const parts = { view: model.view === "cluster" ? "" : model.view, cluster: model.cluster, in: model.inside, source: id, container: name };
   const query = String(new URLSearchParams(Object.entries(parts).filter(([, value]) => value)));
-  return query ? `/?${query}` : "/";
+  return `${location.pathname}${query && "?"}${query}`;
 }
+
+const keptHash = () => (local ? location.hash : "");
 
 function followAddress() {
   const query = new URLSearchParams(location.search);
   const [view, cluster, inside, id, name] = ["view", "cluster", "in", "source", "container"].map((key) => query.get(key) || "");
   Object.assign(model, { view: views.includes(view) ? view : "cluster", cluster, inside, log: id ? { id, name } : {}, chosen: null });
-  history.replaceState(null, "", address());
+  history.replaceState(null, "", address() + keptHash());
 }
 
 export function update(changes = {}) {
   Object.assign(model, changes);
   const moved = ["view", "cluster", "inside", "log"].some((key) => key in changes) && address() !== location.pathname + location.search;
-  if (moved) history.pushState(null, "", address());
+  if (moved) history.pushState(null, "", address() + keptHash());
   if (due) return;
   due = true;
   requestAnimationFrame(() => {
@@ -94,9 +97,14 @@ async function post(path, body) {
 }
 
 export async function ask(operation, body) {
-  const { result, error } = await post(`/api/${operation}`, { cluster: model.live.page?.cluster, member: member(), ...body });
+  const whole = { cluster: model.live.page?.cluster, member: member(), ...body };
+  const { result, error } = await (local ? local.post(operation, whole) : post(`/api/${operation}`, whole));
   if (error) throw new Error(error);
   return result;
+}
+
+function save({ name, text }) {
+  Object.assign(document.createElement("a"), { download: name, href: URL.createObjectURL(new Blob([text])) }).click();
 }
 
 export async function act(operation, body) {
@@ -104,6 +112,7 @@ export async function act(operation, body) {
   update({ chosen: null, notice: waiting });
   try {
     const result = await ask(operation, body);
+    if (result?.download) save(result.download);
     if (model.notice === waiting) update({ notice: result && { ...result, tone: "ok" } });
     return result;
   } catch (error) {
@@ -197,6 +206,7 @@ export function connect() {
 async function enter() {
   const code = location.hash.slice(1);
   followAddress();
+  if (local) return local.open(receive);
   if (code) {
     ({ token } = await post("/session", { token: code }).catch(() => ({ token })));
     sessionStorage.setItem("token", token); // of this tab and this port only
@@ -204,16 +214,17 @@ async function enter() {
   connect();
 }
 
-export function begin(drawPage, names) {
-  [draw, views] = [drawPage, names];
+export function begin(drawPage, names, connection) {
+  [draw, views, local] = [drawPage, names, connection];
   addEventListener("hashchange", enter);
   addEventListener("resize", () => update()); // the map fits itself into the height of the window
   addEventListener("popstate", () => {
-    if (location.hash) return; // a new link was pasted, and `hashchange` follows
+    if (location.hash && !local) return; // a new link was pasted, and `hashchange` follows
     const { cluster } = model;
     followAddress();
-    if (cluster === model.cluster) update();
+    if (cluster === model.cluster || local) update();
     else connect();
   });
   enter();
+  update();
 }

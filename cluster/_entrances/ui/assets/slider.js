@@ -6,9 +6,9 @@ import { clock, html } from "./parts.js";
 
 const STEP = 0.1;
 
-const playOrPause = () => (model.past ? update({ playing: !model.playing }) : travel(now()));
+export const playOrPause = () => (model.past ? update({ playing: !model.playing }) : travel(now()));
 
-function jump(direction) {
+export function jump(direction) {
   const times = span().marks.map(([time]) => time);
   const time = direction > 0 ? times.find((t) => t > now()) : times.findLast((t) => t < now());
   update({ playing: false });

@@ -1,7 +1,7 @@
 // Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
 
 import { Component } from "./preact.min.js";
-import { all, byName, model, shown, update, whole } from "./model.js";
+import { all, byName, model, now, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
 import { actingHost } from "./why.js";
 
@@ -33,10 +33,9 @@ export function machines(state = shown()) {
     machine.off = machine.processes.every((process) => process.state === "down");
     machine.tone = machine.off ? "down" : side?.tone;
     machine.note = machine.off ? "off" : node?.status || (side?.tone === "fail" ? "cut off" : "");
-    if (machine.own && ClusterMap.SIGNS[machine.processes[0].state]) machine.note = machine.processes[0].state;
+    if (machine.own && MapCards.SIGNS[machine.processes[0].state]) machine.note = machine.processes[0].state;
     if (node) Object.assign(machine, { pods: [], zone: node.zone });
   }
-  for (const [, pod] of all("object/Pod/", state)) found.get(pod.node)?.pods?.[pod.tone === "ok" ? "push" : "unshift"](pod.tone);
   return [...found.values()].sort((a, b) => byName(a.name, b.name));
 }
 
@@ -74,24 +73,6 @@ function linksOf(drawn) {
   return links.filter(({ a, b }) => small || !a.startsWith("worker") || !b.startsWith("worker"));
 }
 
-// The report's map, with the zone of each node, and an arrow on a link whose fault acts in one direction.
-class MapWithZones extends ClusterMap {
-  card(node, machine) {
-    super.card(node, machine);
-    if (machine.zone) node.firstChild.after(this.add(node, "span", `map-zone zone-${machine.shade}`, `zone ${machine.zone}`));
-  }
-
-  handle(node, link) {
-    super.handle(node, link);
-    if (!link.label) node.setAttribute("aria-label", link.title);
-    if (!link.towards) return;
-    const [[x1, y1], [x2, y2]] = [link.towards === link.a ? link.b : link.a, link.towards].map((name) => this.places.get(name));
-    const arrow = this.add(node, "i", "map-arrow");
-    arrow.dataset.towards = link.towards;
-    arrow.style.rotate = `${Math.atan2(y2 - y1, x2 - x1)}rad`;
-  }
-}
-
 export function labelled(one) {
   const { a, b, forth, back, rate, state } = one;
   const effect = WORST_FIRST.find((word) => word === forth || word === back);
@@ -99,9 +80,17 @@ export function labelled(one) {
   return { ...one, towards, label: effect || (rate ? `${rate}/s` : ""), title: `${a} and ${b}, ${state}` };
 }
 
+function furnish(drawn, state = shown()) {
+  const nodes = new Map(all("object/Node//", state));
+  const pods = all("object/Pod/", state).map(([key, pod]) => ({ ...pod, key }));
+  const timers = all("timer/", state).map(([, timer]) => ({ ...timer, machine: state[`host/${timer.host}`]?.machine }));
+  const cut = (a, b) => state.links?.[`${a} ${b}`] === "cut";
+  return MapModel.furnish(drawn, { time: now(), nodes, pods, timers, cut, concealed: state.cluster?.gym });
+}
+
 export class LiveMap extends Component {
   componentDidMount() {
-    this.map = new MapWithZones(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
+    this.map = new ClusterMap(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
     this.componentDidUpdate();
   }
 
@@ -112,16 +101,20 @@ export class LiveMap extends Component {
     const drawn = some(known).map((one) => ({ ...one, acts: one.name === acting, shade: zones.indexOf(one.zone) % SHADES }));
     const own = new Set(drawn.filter((one) => one.own).map((one) => one.name));
     const needed = ({ a, b, rate, lost, forth, back }) => {
-      if (own.has(a) && own.has(b)) return own.size <= ClusterMap.MOST_IN_OVAL || rate || lost;
+      if (own.has(a) && own.has(b)) return own.size <= MapLayout.MOST_IN_OVAL || rate || lost;
       if (own.has(a) || own.has(b)) return rate || lost; // most hosts never talk to the cluster
       return drawn.length - own.size <= FEW_MACHINES || rate || forth || back || b.startsWith("master");
     };
-    const links = linksOf(drawn).filter(needed).map(labelled);
+    // Single messages need the room of the numbers.
+    const counts = !shown().flights && !this.props.room;
+    const links = linksOf(drawn).filter(needed).map(labelled).map((one) => (counts || one.forth || one.back ? one : { ...one, label: "" }));
+    const notes = furnish(drawn);
+    if (model.live.time !== this.time) [this.time, this.timeCameAt] = [model.live.time, performance.now()];
     for (const one of links) one.plain = own.size > FEW_OWN && own.has(one.a) && !one.label;
     drawn.sort((one, other) => byName(one.zone || "", other.zone || "")); // the nodes of a zone stand together
     links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
-    this.map.room = innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0);
-    this.map.show(drawn, links, this.dots(links));
+    this.map.room = this.props.room ?? innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0);
+    this.map.show(drawn, links, this.dots(links), notes);
     this.move();
   }
 
@@ -133,6 +126,7 @@ export class LiveMap extends Component {
   // Messages move only while there is something to watch: a page that is left open costs next to nothing.
   get moving() {
     if (CALM.matches || document.hidden || this.map.machines.length > FEW_MACHINES) return false;
+    if (shown().flights) return !model.past && !model.live.time?.stopped;
     return model.past ? model.playing : this.pointed || all("fault/").length > 0;
   }
 
@@ -144,7 +138,17 @@ export class LiveMap extends Component {
     }, 30);
   }
 
+  // The time is known ten times a second, and the speed gives it in between.
+  flights() {
+    const speed = this.moving ? Number(this.time.speed) || 0 : 0;
+    const time = now() + speed * Math.min(0.2, (performance.now() - this.timeCameAt) / 1000);
+    const found = shown().flights.map((flight) => ({ ...flight, share: MapModel.share(flight, time, speed * MapModel.TRAVEL) }));
+    const colour = ({ kind, lost }) => this.map.colour(lost ? "fail" : /vote/.test(kind) ? "candidate" : "accent");
+    return found.filter(({ share }) => share !== null).map((flight) => ({ ...flight, colour: colour(flight) }));
+  }
+
   dots(links) {
+    if (shown().flights) return this.flights();
     if (!this.moving) return [];
     return links.flatMap(({ a, b, forth, back, rates }, n) => [[a, b, forth], [b, a, back]].flatMap(([from, to, effect], way) => {
       const length = effect === "cut" || !rates[way] ? 0 : rates[way] < 10 ? 1 : 2;

@@ -57,7 +57,7 @@ const LogCells = {
     this.add(head, "th", "", "index");
     columns.forEach((index, n) => {
       // Long numbers are wider than a cell, so they keep their distance.
-      const hasLabel = index < 1000 || !columns[n - 1] || (index % 3 === 0 && columns[n - 2]);
+      const hasLabel = index < (parent.closest(".projector") ? 100 : 1000) || !columns[n - 1] || (index % 3 === 0 && columns[n - 2]);
       this.add(this.add(head, "td"), "span", "", index && hasLabel ? index : "");
     });
     for (const log of logs) {

@@ -55,6 +55,7 @@ function tools(head) {
     filter.lost = event.target.checked;
     apply();
   });
+  $("spacetime-order").addEventListener("change", () => View.touch());
   $("object-only").addEventListener("change", () => Objects.list($("object-pick").value));
   hosts(head, filter, apply);
   Crowd.followers.push(() => hosts(head, filter, apply));

@@ -40,8 +40,8 @@ const Network = {
     const { word, off, placed, running } = Clusters.at(name, time);
     if (name === "hub") return { name, note: off ? "off" : "", tone: off ? "down" : "", processes: [] };
     const tone = off ? "down" : Clusters.workload?.counted && running > placed ? "fail" : word === "Ready" ? "ok" : "unknown";
-    const lines = [`hub: ${word}`, ...(Clusters.workload?.counted ? [`hub: ${placed} placed`] : [])];
-    return { name, note: off ? "off" : "", tone, lines, processes: [], pods: Clusters.workload && Array(running).fill("ok") };
+    const lines = [`hub: ${word}${Clusters.workload?.counted ? `, ${placed} placed` : ""}`, ...(Clusters.workload ? [`${many(running, "pod")} running`] : [])];
+    return { name, note: off ? "off" : "", tone, lines, processes: [] };
   },
 
   show(map, known, time, cuts, dots) {
@@ -54,27 +54,45 @@ const Network = {
       const effect = State.severed(a, b, cuts) ? "cut" : "";
       return { a, b, forth: effect, back: effect };
     }));
-    map.show(machines, links, dots);
+    map.show(machines, links, dots, this.furnish(machines, known[0]?.hosts[0].cluster, time, cuts));
   },
 
-  // Those in flight; while the run plays, also those that arrived since the last frame, half way.
+  // The names in a member's objects begin with the member's, and those in its timers do not.
+  furnish(machines, cluster, time, cuts) {
+    const prefix = cluster && cluster !== "hub" ? `${cluster}.` : "";
+    const at = (object) => lastBefore(object.changes, time)?.[2];
+    const nodes = new Map(State.nodes.filter(at).map((node) => [node.key, at(node)]));
+    const pods = machines.flatMap(({ name }) => {
+      const containers = State.containersAt(time, name);
+      return State.podsAt(time, name).map((pod) => ({ ...pod, runs: containers?.some((each) => each.startsWith(`${pod.key} `)) }));
+    });
+    const waiting = cluster ? [] : State.podsAt(time, "");
+    const timers = State.head.timers.filter(([since, until, { host }]) => since <= time && time < (until ?? Infinity) && State.clusterOf.get(host) === cluster);
+    const placed = timers.map(([, , timer]) => ({ ...timer, machine: State.machineOf.get(timer.host), about: prefix + timer.about }));
+    const cut = (a, b) => Boolean(State.severed(a, b, cuts));
+    return MapModel.furnish(machines, { time, nodes, pods: [...pods, ...waiting], timers: placed, cut });
+  },
+
+  // Those in flight. While the run plays fast, those that arrived since the last frame are shown half way, without their kind.
   messages(time) {
     const { m } = this;
     const at = time * 1e6;
-    const since = at - Math.max(this.trail * 1e6, 0);
+    const isFast = Player.playing && Player.speed > MapModel.SLOW;
+    const stretch = isFast ? this.trail : Player.playing ? Player.speed * MapModel.TRAVEL : 0;
     const dots = [];
-    for (let i = lowerBound(m.sent, at + 1) - 1; i >= 0 && dots.length < this.MOST && m.sent[i] > since - 2e6; i--) {
+    for (let i = lowerBound(m.sent, at + 1) - 1; i >= 0 && dots.length < this.MOST && m.sent[i] > at - 2e6 - stretch * 1e6; i--) {
       const [from, to] = [this.machineOf[m.src[i]], this.machineOf[m.dst[i]]];
-      if (m.took[i] < 0 || m.sent[i] + m.took[i] < since || from === to || !Crowd.shows(from) || !Crowd.shows(to)) continue;
-      const share = at - m.sent[i] < m.took[i] ? (at - m.sent[i]) / m.took[i] : 0.5;
-      dots.push({ from, to, share: m.fate[i] ? Math.min(share, 0.5) : share, colour: SpaceTime.colour(i) });
+      if (m.took[i] < 0 || from === to || !Crowd.shows(from) || !Crowd.shows(to)) continue;
+      const lost = m.fate[i] > 0;
+      const share = MapModel.share({ sent: m.sent[i] / 1e6, arrived: (m.sent[i] + m.took[i]) / 1e6, lost }, time, stretch);
+      if (share !== null) dots.push({ from, to, share, lost, colour: SpaceTime.colour(i), kind: isFast ? "" : State.head.kinds[m.kind[i]] });
     }
     return dots;
   },
 
   machine(machine, time) {
     const known = machine.hosts.filter((host) => host.life.length || host.member);
-    const holders = this.parts.length ? State.elections(time).flatMap(([, hosts]) => hosts) : [];
+    const holders = State.elections(time).flatMap(([, hosts]) => hosts);
     const processes = known.map((host) => ({ name: host.name, state: State.life(host, time), leads: holders.includes(host.name) }));
     const off = known.length && processes.every(({ state }) => state === "down");
     const member = State.members(time).find((found) => found.machine === machine.name);
@@ -82,6 +100,6 @@ const Network = {
     const own = added?.name === machine.name;
     const note = own ? State.life(added, time).replace("up", "") : off ? "off" : known.length ? "" : "clients";
     const acts = State.machineOf.get(Chains.actor(time)) === machine.name;
-    return { name: machine.name, acts, added: Boolean(added), own, title: plainName(machine.name, machine.hosts[0].cluster), note, tone: off ? "down" : "", role: member && (member.role || "member"), term: member?.term, processes: off && this.parts.length ? [] : processes };
+    return { name: machine.name, off: Boolean(off), acts, added: Boolean(added), own, title: plainName(machine.name, machine.hosts[0].cluster), note, tone: off ? "down" : "", role: member && (member.role || "member"), term: member?.term, processes: off && this.parts.length ? [] : processes };
   },
 };

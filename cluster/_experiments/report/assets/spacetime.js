@@ -26,6 +26,7 @@ const SpaceTime = {
       left: (width) => (width < 600 ? 74 : 132),
       draw: (context, panel) => this.draw(context, panel),
       overlay: (context, panel) => ChainDiagram.draw(context, panel),
+      order: () => this.order(),
       hit: (x, y) => this.hit(x, y),
       click: (x, y) => this.click(x, y),
     });
@@ -104,6 +105,17 @@ const SpaceTime = {
         if (passing[i] && m.sent[i] + Math.max(0, m.took[i]) >= start) callback(i);
       }
     }
+  },
+
+  // With "by order", the times at which a message in view leaves or arrives. Too many for arrows keep the linear time.
+  order() {
+    if (!$("spacetime-order").checked) return null;
+    const { m } = this;
+    const times = new Set(ChainDiagram.steps.map(({ time }) => Math.round(time * 1e6)));
+    let count = 0;
+    this.each((i) => ++count <= this.ARROWS && times.add(m.sent[i]).add(m.sent[i] + Math.max(0, m.took[i])));
+    const inside = [...times].map((time) => time / 1e6).filter((time) => time > View.start && time < View.end);
+    return count > this.ARROWS ? null : [View.start, ...inside.sort((a, b) => a - b), View.end];
   },
 
   y(panel, host) {

@@ -54,7 +54,7 @@ const STRIP = 14;
 
 class Panel {
   // `options`: height(width), draw(context, panel), hit(x, y) -> lines or null, click(x, y), left: room for names.
-  // overlay(context, panel) draws what the cursor must not cover.
+  // overlay(context, panel) draws what the cursor must not cover. order() may return `marks`.
   constructor(canvas, options) {
     this.canvas = canvas;
     this.options = options;
@@ -90,12 +90,22 @@ class Panel {
     this.refresh();
   }
 
+  // The `marks` are times that stand at equal distances, from the start of the view to its end.
   x(time) {
-    return this.left + ((time - View.start) / (View.end - View.start)) * (this.width - this.left);
+    const { marks } = this;
+    const n = Math.max(0, Math.min(marks.length - 2, upperBound(marks, time) - 1));
+    return this.left + ((n + (time - marks[n]) / (marks[n + 1] - marks[n])) / (marks.length - 1)) * (this.width - this.left);
   }
 
   time(x) {
-    return View.start + ((x - this.left) / (this.width - this.left)) * (View.end - View.start);
+    const { marks } = this;
+    const place = ((x - this.left) / (this.width - this.left)) * (marks.length - 1);
+    const n = Math.max(0, Math.min(marks.length - 2, Math.floor(place)));
+    return marks[n] + (place - n) * (marks[n + 1] - marks[n]);
+  }
+
+  get marks() {
+    return this.ordered?.[0] === View.start && this.ordered.at(-1) === View.end ? this.ordered : [View.start, View.end];
   }
 
   get top() {
@@ -109,6 +119,7 @@ class Panel {
   refresh() {
     if (!this.visible || !this.width) return;
     const context = this.context;
+    this.ordered = this.options.order?.();
     context.clearRect(0, 0, this.width, this.height);
     context.font = "11px system-ui, sans-serif";
     context.textBaseline = "middle";
@@ -128,15 +139,26 @@ class Panel {
     this.options.overlay?.(context, this);
   }
 
-  axis(context) {
+  // Between events that stand at equal distances, round times have no place. So the ticks are at such events.
+  ticks() {
+    const { marks } = this;
+    if (marks.length > 2) {
+      const every = Math.ceil((marks.length * 110) / (this.width - this.left));
+      return marks.filter((_, n) => n % every === 1 % every).map((time) => [time, 4]);
+    }
     const span = View.end - View.start;
     const rough = (span / Math.max(2, (this.width - this.left) / (this.width < 600 ? 84 : 110))) || 1e-6;
     const power = 10 ** Math.floor(Math.log10(rough));
     const step = [1, 2, 5, 10].map((factor) => factor * power).find((value) => value >= rough);
+    const [first, digits] = [Math.ceil(View.start / step - 1e-9), Math.max(0, -Math.floor(Math.log10(step) + 1e-9))];
+    return Array.from({ length: Math.floor(View.end / step) - first + 1 }, (_, n) => [(first + n) * step, digits]);
+  }
+
+  axis(context) {
     context.textAlign = "center";
-    for (let tick = Math.ceil(View.start / step - 1e-9); tick * step <= View.end; tick++) {
-      const x = this.x(tick * step);
-      const text = `${(tick * step).toFixed(Math.max(0, -Math.floor(Math.log10(step) + 1e-9)))} s`;
+    for (const [time, digits] of this.ticks()) {
+      const x = this.x(time);
+      const text = `${time.toFixed(digits)} s`;
       const half = context.measureText(text).width / 2;
       context.fillStyle = Theme.get("grid");
       context.fillRect(Math.round(x), this.top, 1, this.bottom - this.top);

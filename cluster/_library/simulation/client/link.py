@@ -20,6 +20,7 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._library.simulation.client import clock
 from cluster._library.simulation.client.clock import Timer
+from cluster._world.in_process import IN_PROCESS
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, call_blocking, error_from
 
@@ -57,7 +58,10 @@ class Link:
         """Returns the answer to `follow`. Raises UsageError if the cluster is not up."""
         try:
             with clock.on_clock(None):
-                await self._loop.create_unix_connection(lambda: self.protocol, str(self._layout.control))
+                if server := IN_PROCESS.get(self._layout.control):
+                    await server.connect(self.protocol)
+                else:
+                    await self._loop.create_unix_connection(lambda: self.protocol, str(self._layout.control))
         except (FileNotFoundError, ConnectionRefusedError):
             raise self._not_up() from None
         self._unwrap = clock.wrap(self._loop)

@@ -20,6 +20,7 @@ from typing import Any, Literal, cast
 
 from cluster._base import framing
 from cluster._base.errors import UsageError
+from cluster._world.in_process import IN_PROCESS
 from cluster._world.proc.os_errors import explain
 from cluster._world.proc.supervisor.standstill import LOOK_EVERY, StandstillWatch
 from cluster._world.wire import WireError, pack, unpack
@@ -81,6 +82,8 @@ def _not_up(path: Path) -> UsageError:
 def call_blocking(path: Path, op: str, *, timeout: float = 30.0, **fields: Any) -> Any:
     """One request on a connection of its own, for callers without an event loop. UsageError if the cluster is not up,
     or from the supervisor; TimeoutError after `timeout` seconds."""
+    if path in IN_PROCESS:
+        return _result(IN_PROCESS[path].call({"op": op, "req": 1, **fields}))
     with socket.socket(socket.AF_UNIX) as sock:
         sock.settimeout(timeout)
         try:

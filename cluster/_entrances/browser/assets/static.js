@@ -1,0 +1,205 @@
+// What the page has only without a server: its talk with the worker, the lessons, the prompt, files and links (page.py).
+
+import { Component } from "./preact.min.js";
+import { control } from "./cluster_time.js";
+import { act, ask, model, update } from "./model.js";
+import { Card, Text, empty, html, sign } from "./parts.js";
+
+const HOST = `import asyncio
+
+
+async def ask(host):
+    while True:
+        for peer in host.peers:
+            try:
+                await host.call(peer, "ping", timeout=0.5)
+            except TimeoutError:
+                host.decide("suspect", peer, because=host.silence(peer, 0.5))
+        await asyncio.sleep(1)
+
+
+async def answer(host):
+    while True:
+        (await host.receive("ping")).reply()
+
+
+async def run(host):
+    await asyncio.gather(ask(host), answer(host))
+`;
+
+const site = await (await fetch("site.json")).json();
+const own = { progress: 0, code: null, prediction: {}, file: { name: "node.py", text: HOST }, typed: [] };
+const waiting = new Map();
+let [worker, requests, link] = [null, 0, ""];
+
+// ── the worker ──
+
+// The service worker keeps only what is loaded after it has taken over. Some browsers and addresses allow none.
+async function keepFiles() {
+  if (!navigator.serviceWorker) return;
+  const taken = new Promise((done) => navigator.serviceWorker.addEventListener("controllerchange", done));
+  const registered = await navigator.serviceWorker.register("offline.js").catch(() => null);
+  if (!registered || registered.active) return;
+  await taken;
+  for (const name of ["", "site.json", ...site.files.filter((file) => file.startsWith("assets/"))]) fetch(`./${name}`);
+}
+
+async function open(agreed = false) {
+  own.code = null;
+  try {
+    own.code = (await ask("open", { text: link, on: agreed })).code;
+  } catch (error) {
+    update({ notice: { text: error.message, tone: "fail" } });
+    if (link) withoutLink();
+  }
+  update();
+}
+
+function withoutLink() {
+  link = "";
+  history.replaceState(null, "", location.pathname + location.search);
+  return open();
+}
+
+export const connection = {
+  post: async (operation, body) => {
+    const number = (requests += 1);
+    (await worker).postMessage({ number, operation, body });
+    return new Promise((done) => waiting.set(number, done));
+  },
+
+  open(receive) {
+    if (worker && location.hash.slice(1) === link) return;
+    worker ??= keepFiles().then(() => new Promise((listens) => {
+      const made = new Worker("assets/worker.js", { type: "module" });
+      made.onerror = () => update({ lost: "This browser could not start Python. A current Chromium can, if a web server serves the page." });
+      made.onmessage = ({ data }) => {
+        if (data.listens) listens(made);
+        else if (data.changes) receive(JSON.parse(data.changes));
+        else if (data.failure) update({ lost: `Python has stopped: ${data.failure}` });
+        else if (data.answer) waiting.get(data.number)(JSON.parse(data.answer), waiting.delete(data.number));
+        else if (data.progress - own.progress > 0.02 || data.progress >= 1) update(Object.assign(own, data) && {});
+      };
+    }));
+    link = location.hash.slice(1);
+    open();
+  },
+};
+
+// ── the first screen, and the lessons ──
+
+function Progress() {
+  const { repeating, headline } = model.live;
+  if (own.code || (headline && !repeating)) return null;
+  const [text, share] = repeating?.until ? [`Repeating the first ${repeating.until.toFixed(1)} s…`, repeating.now / repeating.until]
+    : own.progress < 1 ? ["Loading Python…", own.progress] : ["Starting the cluster…"];
+  return html`<label id="progress">${text} <progress value=${share}></progress></label>`;
+}
+
+const Consent = () => own.code && html`<${Card} id="consent" title="This link has a program">
+  <p>It would run in this tab, and could then load from other sites and send to them. Read it, and run it only if you trust it.</p>
+  ${own.code.map(([name, text]) => html`<h3>${name}</h3><${Text} label=${name} text=${visible(text)} />`)}
+  <div class="row"><button id="agree" onClick=${() => open(true)}>Run it</button><button id="refuse" class="primary" onClick=${withoutLink}>Start without the link</button></div><//>`;
+
+// Letters that hide or reorder others would let a program look harmless.
+const visible = (text) => text.replace(/[^\n\x20-\x7e]/gu, (letter) => (/\p{C}|\p{Z}/u.test(letter) ? `\\u{${letter.codePointAt(0).toString(16)}}` : letter));
+
+async function begin(name) {
+  own.prediction = {};
+  await act("lesson", { id: name });
+}
+
+// What a lesson has said last, and whether the time still stands there.
+export function lessonStop() {
+  const { lesson, time } = model.live;
+  const [at, text] = (!lesson?.is_changed && lesson?.said.at(-1)) || [];
+  return text && time?.stopped && Math.abs(time.now - at) < 0.001 ? text : "";
+}
+
+function Lesson() {
+  const { lesson, repeating } = model.live;
+  const [count, text] = [lesson.said.length, lessonStop()];
+  const earlier = own.prediction[count - 1];
+  const goOn = (event) => {
+    event.preventDefault();
+    own.prediction[count] = event.target.elements.prediction.value;
+    control("run");
+  };
+  const again = count > 0 && html`<button id="otherwise" disabled=${repeating} onClick=${() => control("back", `${lesson.said[0][0]}s`)}>Go back, and try otherwise</button>`;
+  return html`<div id="lesson" class="stack">
+    ${text && earlier && html`<p class="muted">You had predicted: <bdi>${earlier}</bdi></p>`}
+    ${text && html`<p id="said">${text}</p>`}
+    ${lesson.is_changed && html`<p>You have changed what happens. ${lesson.is_over ? "" : "The lesson's own steps go on."} Compare shows how the outcomes differ.</p>`}
+    ${lesson.is_over ? html`<div class="row"><p id="teaches">${lesson.teaches}</p>${again}</div>` : text ? html`
+      <form class="row" key=${count} onSubmit=${goOn}><input name="prediction" aria-label="Your prediction" placeholder="Your prediction" autocomplete="off" />
+        <button id="go-on" class="primary">See what happens</button><span class="muted">Or click the map first, and break or heal something.</span></form>`
+      : !lesson.is_changed && empty("Watch the map. The lesson stops when it has a question.")}
+  </div>`;
+}
+
+export const Top = () => html`<${Consent} />${!own.code && html`<section class="card" id="lessons">
+  <div class="row"><b>Lessons:</b>${site.lessons.map(({ name, label, title }) => html`
+    <button id=${name} title=${title} aria-pressed=${model.live.lesson?.name === name} onClick=${() => begin(name)}>${label}</button>`)}
+    ${model.live.warning && html`<p id="warning">${sign("unknown")} ${model.live.warning}</p>`}<${Progress} /></div>
+  ${model.live.lesson && html`<${Lesson} />`}</section>`}`;
+
+// ── links ──
+
+async function share() {
+  const result = await act("link");
+  if (!result) return;
+  link = result.link;
+  history.replaceState(null, "", `${location.pathname}${location.search}#${link}`);
+  const copied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
+  update({ notice: { tone: "ok", text: `The address of this page now leads to this moment${copied ? ", and it is copied" : ""}.` } });
+}
+
+export const Share = () => html`<button id="share" disabled=${!model.live.time} onClick=${share}>Link to this moment</button>`;
+
+// ── the prompt, and files ──
+
+async function type(line) {
+  own.typed.push(line);
+  return ask("type", { text: line }).catch((error) => update({ notice: { text: error.message, tone: "fail" } }));
+}
+
+export class Prompt extends Component {
+  render() {
+    const submit = (event) => {
+      event.preventDefault();
+      const field = event.target.elements.line;
+      if (field.value.trim()) type(field.value);
+      [field.value, this.back] = ["", 0];
+    };
+    const onKeyDown = ({ key, target }) => {
+      if (key !== "ArrowUp" && key !== "ArrowDown") return;
+      this.back = Math.max(0, Math.min(own.typed.length, (this.back || 0) + (key === "ArrowUp" ? 1 : -1)));
+      target.value = this.back ? own.typed.at(-this.back) : "";
+    };
+    return html`<${Card} id="prompt" title="Commands" tools=${model.live.busy && html`<button id="interrupt" onClick=${() => ask("interrupt")}>Interrupt</button>`}>
+      ${model.live.transcript && html`<${Text} id="transcript" label="Output" text=${model.live.transcript} fromEnd />`}
+      <form onSubmit=${submit}><input id="line" name="line" aria-label="A command" placeholder="create deployment web --image nginx --replicas 3"
+        autocomplete="off" spellcheck=${false} onKeyDown=${onKeyDown} /></form><//>`;
+  }
+}
+
+export function Files() {
+  const { file } = own;
+  const isCode = file.name.endsWith(".py");
+  const edit = (key) => (event) => update(Object.assign(file, { [key]: event.target.value }) && {});
+  const use = (line) => async () => {
+    if (!(await act("file", file)) || !line) return;
+    update({ view: "cluster" });
+    await type(line);
+  };
+  const add = `--add ${file.name.slice(0, -3).toLowerCase().replaceAll("_", "-")}=${file.name}:run,count=3`;
+  return html`<${Card} id="files" title="Your files" tools=${Object.entries(model.live.files || {}).map(([name, text]) => html`
+      <button class="quiet" onClick=${() => update(Object.assign(file, { name, text }) && {})}>${name}</button>`)}>
+    ${empty("Write a host of your own in Python, or a manifest in YAML. Commands find the file by its name, and a link holds it.")}
+    <label>Name <input id="file-name" value=${file.name} onInput=${edit("name")} /></label>
+    <textarea id="file-text" aria-label="The file's text" rows="22" spellcheck=${false} value=${file.text} onInput=${edit("text")}></textarea>
+    <div class="row"><button id="file-save" onClick=${use("")}>Save</button>${isCode ? html`
+      <button id="file-run" class="primary" onClick=${use(`up --only hosts ${add}`)}>Run three of it alone</button>
+      <button onClick=${use(`up ${add}`)}>Run three beside a new cluster</button>`
+      : html`<button id="file-apply" class="primary" onClick=${use(`apply -f ${file.name}`)}>Apply</button>`}</div><//>`;
+}

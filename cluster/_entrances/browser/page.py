@@ -1,0 +1,273 @@
+"""Stands where the live page's server would: it answers requests, and sends the state whenever that has changed.
+
+Besides those of `ui/operations.py`, it has the operations `open`, `lesson`, `type`, `interrupt`, `file` and `link`.
+Going back starts a new `Player`, which repeats the inputs from the seed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import math
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from contextvars import Context
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Any
+
+from cluster._base.config import parse
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.program import called_as
+from cluster._entrances.browser import lessons, moments, prompt
+from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, INTERRUPT, LESSON, Input, Moment
+from cluster._entrances.browser.player import NAME, Hooks, Player, is_input_click, write_file
+from cluster._entrances.ui.history import State, encode
+from cluster._entrances.ui.operations import Body
+from cluster._entrances.ui.stream import send_changes
+from cluster._experiments.scenario.parse_context import SHIPPED
+from cluster._library.connection.session import Session
+from cluster._library.simulation.control import TimeControl
+from cluster._library.simulation.server.in_process import SEATS
+from cluster._world.in_process import IN_PROCESS
+from cluster._world.proc.supervisor.control_protocol import Message
+
+_READING = ("moment", "why", "manifest", "log")
+_TRANSCRIPT = 40_000
+"""Letters of the prompt's output that are kept."""
+_PROGRESS = 0.2
+
+
+class Page:
+    """Make it on a `WorkerLoop`, whose `is_idle` it gets, and in a folder of its own."""
+
+    def __init__(self, release: str, is_idle: Callable[[], bool], send: Callable[[str], None]) -> None:
+        self._release = release
+        self._changed, self._is_open = asyncio.Event(), asyncio.Event()
+        self._hooks = Hooks(self._changed.set, self._write, is_idle, self._facts, self._go_back)
+        self._player: Player | None = None
+        self._starting = asyncio.Lock()
+        self._started = 0.0
+        self._other: tuple[float, Moment] | None = None
+        """The time at which the outcome that was left behind has parted from the present one, and its end."""
+        self._transcript = ""
+        self._warning = ""
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._own: Mapping[str, Callable[[Body], Awaitable[Any]]] = {
+            "open": self._open,
+            "lesson": self._begin_lesson,
+            "type": self._type,
+            "interrupt": lambda body: self.player.submit(Input(0.0, INTERRUPT)),
+            "file": self._save_file,
+            "link": self._link,
+        }
+
+        async def send_text(text: str) -> None:
+            send(text)
+
+        called_as("capstan", only_here=True)
+        if not Path(SHIPPED.name).exists():  # the manual's commands name files there
+            Path(SHIPPED.name).symlink_to(SHIPPED)
+        self._spawn(send_changes(self._state, self._changed, send_text))
+
+    def _spawn(self, work: Any) -> asyncio.Task[Any]:
+        self._tasks.add(task := asyncio.create_task(work, context=Context()))
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def close(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        if self._player is not None:
+            await self._player.close()
+
+    @property
+    def player(self) -> Player:
+        if self._player is None:
+            raise UsageError("no cluster has started", remedy="choose a lesson, or type `up`")
+        return self._player
+
+    # ── what the page shows ──────────────────────────────────────────────────────────────────────────────────
+
+    def _write(self, text: str) -> None:
+        self._transcript = (self._transcript + text)[-_TRANSCRIPT:]
+        self._changed.set()
+
+    def _state(self) -> State:
+        own: dict[str, Any] = {"page": {"cluster": NAME, "member": "", "readOnly": False, "static": True}}
+        own |= {"transcript": self._transcript, "warning": self._warning}
+        if (player := self._player) is None:
+            return {key: encode(value) for key, value in own.items()}
+        own |= {"files": player.files, "busy": player.runs_command}
+        if player.repeats_until is not None:
+            own["repeating"] = {"now": player.now, "until": player.repeats_until}
+        if (lesson := player.lesson) is not None:
+            own["lesson"] = {**asdict(lesson), "teaches": lessons.scenario_of(lesson.name).teaches}
+        return player.operations.state(player.operations.live(NAME)) | {k: encode(v) for k, v in own.items()}
+
+    # ── requests ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def answer(self, operation: str, data: Mapping[str, Any]) -> bytes:
+        """Returns {result} or {error}, as JSON."""
+        try:
+            return encode({"result": await self._operate(operation, data)})
+        except (UsageError, StatusError, OSError) as error:
+            return encode({"error": str(error) or "no answer in time"})
+
+    async def _operate(self, operation: str, data: Mapping[str, Any]) -> Any:
+        body = replace(parse(Body, data, place="request"), cluster=NAME, run="")
+        if operation not in ("open", "lesson") and self._player is not None:
+            await self._is_open.wait()
+        if operation in self._own:
+            return await self._own[operation](body)
+        if is_input_click(operation, body.id):
+            given = {key: value for key, value in data.items() if value and key != "cluster"}
+            return await self.player.submit(Input(0.0, CLICK, operation, body=given))
+        if (operation, body.id) == ("time", "save"):
+            return await self._save_scenario()
+        if operation == "time":
+            return await self.player.operations.changing[operation](body)
+        if operation == "log" and body.id.startswith("Pod/"):
+            raise UsageError("here, the prompt shows a pod's log", remedy=f"type `logs {body.id.rpartition('/')[2]}`")
+        if operation not in _READING:
+            raise UsageError("this needs an installed Capstan, and a browser cannot do it")
+        return await self.player.operations.reading[operation](body)
+
+    async def _save_scenario(self) -> dict[str, Any]:
+        async with Session.at(self.player.layout.root, observer=True, time="real") as session:
+            text = await TimeControl(session).scenario("my-scenario")
+        download = {"name": "my-scenario.yaml", "text": text}
+        return {"text": "saved", "command": "capstan run my-scenario.yaml", "download": download}
+
+    async def _open(self, body: Body) -> dict[str, Any]:
+        """`text` is a link, or nothing for a new cluster. Code runs only if the reader has agreed (`on`)."""
+        moment = moments.read_link(body.text) if body.text else Moment()
+        if moment.code() and not body.on:
+            return {"code": moment.code()}
+        await self._start_anew(moment, shows_commands=True)
+        if not body.text:
+            self.player.run(1.0)
+        if body.text and moment.release != self._release:
+            self._warning = f"This link is from another release ({moment.release:.40}), so it may play differently."
+        if body.text and (await self.player.moment()).digest != moment.digest:
+            self._warning += " It has not led to the same state as for its author."
+        self._changed.set()
+        return {}
+
+    async def _begin_lesson(self, body: Body) -> None:
+        await self._start_anew(Moment(lessons.options_of(body.id), self._files()))
+        self._spawn(self._teach(body.id))
+        self.player.run(1.0)
+
+    async def _teach(self, name: str) -> None:
+        try:
+            await self.player.submit(Input(0.0, LESSON, name))
+        except (UsageError, StatusError, OSError) as error:
+            self._write(f"the lesson has ended: {error}\n")
+
+    def _files(self) -> dict[str, str]:
+        return dict(self._player.files) if self._player else {}
+
+    async def _type(self, body: Body) -> dict[str, int]:
+        self._write(f"$ {body.text[: prompt.MOST_LETTERS]}\n")
+        try:
+            return {"status": await self._carry_out(body.text)}
+        except UsageError as error:
+            self._write(f"error: {error}\n")
+            return {"status": error.status}
+
+    async def _carry_out(self, line: str) -> int:
+        words = prompt.words_of(line)
+        if words[:1] == ["down"]:
+            self._write("This page always has a cluster. `up` replaces it by a new one.\n")
+            return 0
+        if words[:1] == ["up"] and not {"-h", "--help"} & {*words}:
+            await self._start_anew(Moment(tuple(words[1:]), self._files()))
+            self.player.run(1.0)
+            self._write(f"cluster {NAME!r} is up: simulated with seed {self.player.seed}\n")
+            return 0
+        if not prompt.is_input(words):
+            return await self._spawn(prompt.run_command(words, self._write)) if words else 0
+        if self.player.runs_command:
+            raise UsageError("another command still runs", remedy="wait for it, or press Interrupt")
+        status = await self.player.submit(Input(0.0, COMMAND, text=line))
+        return 130 if status is None else int(status)
+
+    async def _save_file(self, body: Body) -> dict[str, str]:
+        moments.check_file_name(body.name)
+        if len({*self.player.files, body.name}) > moments.MOST_FILES:
+            raise UsageError(f"a page keeps {moments.MOST_FILES} files", remedy="reuse the name of one")
+        await self.player.submit(Input(0.0, FILE, body.name, body.text))
+        return {"text": f"saved {body.name}"}
+
+    async def _link(self, body: Body) -> dict[str, str]:
+        moment = await self.player.moment()
+        named = " ".join([*moment.up, *(each.text for each in moment.inputs if each.kind == COMMAND)])
+        used = {name: text for name, text in moment.files.items() if name in named or ".py" in named}
+        return {"link": moments.link_of(replace(moment, files=used, release=self._release))}
+
+    # ── starting, and going back ─────────────────────────────────────────────────────────────────────────────
+
+    async def _start_anew(self, moment: Moment, *, shows_commands: bool = False) -> None:
+        """Raises UsageError. If the options are wrong, the present cluster goes on."""
+        async with self._starting:
+            for name, text in moment.files.items():
+                write_file(name, text)
+            player = Player(moment, self._hooks)
+            self._other, self._warning, self._started = None, "", time.time()
+            await self._spawn(self._replace_by(player, moment, shows_commands=shows_commands))
+
+    async def _replace_by(self, player: Player, moment: Moment, *, shows_commands: bool = False) -> None:
+        self._is_open.clear()
+        earlier, self._player = self._player, None
+        if earlier is not None:
+            await earlier.close()
+            del earlier
+            gc.collect()
+        player.open()
+        self._player = player
+        IN_PROCESS[player.layout.control] = self
+        repeating = self._spawn(player.repeat(shows_commands=shows_commands))
+        try:
+            while not (await asyncio.wait([repeating], timeout=_PROGRESS))[0]:
+                self._changed.set()
+            repeating.result()
+        finally:
+            player.repeats_until = None
+            self._is_open.set()
+            self._changed.set()
+
+    def _facts(self) -> Message:
+        other = self._other and {"since": self._other[0], "end": self._other[1].time, "digest": self._other[1].digest}
+        return {"seed": self.player.seed, "started": self._started, "other": other, "checkpoint": None}
+
+    def _go_back(self, request: Message) -> None:
+        player, present = self.player, self.player.present()
+        if request["op"] == "back":
+            since = max(float(request["to"]), player.began)
+            kept = tuple(each for each in present.inputs if each.time < since or each.kind == LESSON)
+            target = replace(present, inputs=kept, time=since)
+        elif self._other is None:
+            raise UsageError("there is nothing to redo", remedy="it follows `time back`", status=1)
+        else:
+            since, target = self._other
+        self._other = since, present
+        self._is_open.clear()
+        self._spawn(self._repeat(target, player.pace.speed))
+
+    async def _repeat(self, moment: Moment, speed: float) -> None:
+        async with self._starting:
+            await self._replace_by(Player(moment, self._hooks), moment)
+            self.player.pace.speed = speed if speed < math.inf else 1.0
+
+    # ── the cluster's control socket ─────────────────────────────────────────────────────────────────────────
+
+    async def connect(self, protocol: asyncio.Protocol) -> None:
+        """Only the inputs reach a cluster that is being repeated."""
+        if SEATS.get() is None:
+            await self._is_open.wait()
+        self.player.server.attach(protocol)
+
+    def call(self, request: Mapping[str, Any]) -> Message:
+        return self.player.server.call(request)

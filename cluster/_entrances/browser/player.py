@@ -1,0 +1,257 @@
+"""One run of the cluster in a browser, from its seed.
+
+The page's own connection, the clicks and the commands all run in the cluster's time, and each begins when the cluster
+has come to rest. So the options of `up` and the times of the inputs determine the run, message for message.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import time
+from collections.abc import Callable, Coroutine, Sequence
+from contextlib import suppress
+from contextvars import Context
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from cluster._base import chance
+from cluster._base.config import ClusterSpec, parse
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.browser import lessons, prompt
+from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, LESSON, Input, Moment
+from cluster._entrances.ui.operations import Body, Operations
+from cluster._library.connection.session import Session, save_spec
+from cluster._library.lifecycle.boot import start_simulated_hosts
+from cluster._library.simulation.files import OTHER_OUTCOME
+from cluster._library.simulation.launch import mark_folder
+from cluster._library.simulation.server.in_process import SEATS, InProcessServer, LoopPace
+from cluster._library.spec import options
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.supervisor.control_protocol import Message
+
+NAME = "dev"
+MOST_HOSTS = 60
+_SUBNET = 77
+_SEATS_EACH = 100
+_LOG_NOTES = 0.02
+"""Seconds between two notes of a member's log. The page cannot ask instead, since a question is an input."""
+
+
+@dataclass(frozen=True, slots=True)
+class Hooks:
+    """`write` gets the output of commands. `facts` and `go_back` are as for the server's `Owner`."""
+
+    notify: Callable[[], None]
+    write: Callable[[str], None]
+    is_idle: Callable[[], bool]
+    facts: Callable[[], Message]
+    go_back: Callable[[Message], None]
+
+
+@dataclass(slots=True)
+class Lesson:
+    """`said` has the time and the text of each stop so far. After an input of the student's, it `is_changed`."""
+
+    name: str
+    stops: int
+    said: list[tuple[float, str]] = field(default_factory=list)
+    is_changed: bool = False
+    is_over: bool = False
+
+
+def plan(moment: Moment, where: Path) -> tuple[ClusterSpec, int]:
+    """Returns the spec and the seed. The moment's files have to be written. Raises UsageError."""
+    given = options.from_words(moment.up)
+    if given.pop("world", "sim") != "sim" or "replace" in given:
+        raise UsageError("a browser has only the simulator, with Capstan's own components", place="up")
+    own = {str((Path.cwd() / name).resolve()) for name in moment.files if name.endswith(".py")}
+    for added in given.get("add", {}).values():
+        if str(Path(added.file).resolve()) not in own:
+            raise UsageError(f"{added.file} is none of your files", place="--add", remedy="write it under Your files")
+        if added.count > MOST_HOSTS:
+            raise UsageError(f"a browser takes {MOST_HOSTS} hosts of a kind", place="--add")
+    if 2 * given.get("workers", 0) > MOST_HOSTS:
+        raise UsageError(f"a browser takes {MOST_HOSTS // 2} workers", place="--workers")
+    return options.standing_simulated_spec(where, given | {"subnet": _SUBNET}), given.get("seed", 0)
+
+
+class Player:
+    """It takes the current folder for its files. Raises UsageError, and changes nothing, if its options are wrong."""
+
+    def __init__(self, moment: Moment, hooks: Hooks) -> None:
+        self.layout = Layout.of(Path.cwd() / ".capstan" / NAME)
+        self.inputs: list[Input] = []
+        self.files = dict(moment.files)
+        self.lesson: Lesson | None = None
+        self.operations = Operations(NAME, hooks.notify)
+        self.began = 0.0
+        """The time at which the cluster was up."""
+        self.repeats_until: float | None = moment.time
+        self._moment = moment
+        self._hooks = hooks
+        self._tasks: dict[asyncio.Task[Any], str] = {}
+        self._turn = asyncio.Lock()
+        self._spec, self.seed = plan(moment, self.layout.root)
+
+    def open(self) -> None:
+        """Makes the folder and the server, for a cluster without hosts."""
+        root = self.layout.root
+        for name, text in self.files.items():
+            write_file(name, text)
+        root.mkdir(parents=True, exist_ok=True)
+        for path in root.iterdir():
+            if path.name != OTHER_OUTCOME:
+                remove_tree(path) if path.is_dir() else path.unlink()
+        settings = mark_folder(self.layout, self._spec, self.seed, "info")
+        save_spec(root, self._spec)
+        self.pace, hooks = LoopPace(self._hooks.is_idle), self._hooks
+        self.server = Context().run(InProcessServer, self.layout, settings, self.pace, hooks.facts, hooks.go_back)
+
+    @property
+    def now(self) -> float:
+        return self.server.simulation.now
+
+    @property
+    def runs_command(self) -> bool:
+        return COMMAND in self._tasks.values()
+
+    async def repeat(self, *, shows_commands: bool) -> None:
+        """Boots the cluster, and repeats the moment's inputs until its time. The cluster is then stopped."""
+        await self._spawn(self._boot(), 0)
+        self.began = self.now
+        await self.server.reach(self.now)
+        self._context(1).run(self.operations.live(NAME).open)
+        for each in self._moment.inputs:
+            await self.server.reach(max(each.time, self.now), hurries=True)
+            self.pace.is_stopped = each.is_stopped
+            if shows_commands and each.kind == COMMAND:
+                self._hooks.write(f"$ {each.text}\n")
+            self._begin(each, self._hooks.write if shows_commands else lambda text: None).add_done_callback(_forget)
+        await self.server.reach(max(self._moment.time, self.now), hurries=True)
+        self.pace.stop()
+        self.server.release()
+        self.repeats_until = None
+
+    async def _boot(self) -> None:
+        async with Session.at(self.layout.root) as session:
+            await start_simulated_hosts(session, store_trace=_LOG_NOTES)
+
+    async def submit(self, new: Input) -> Any:
+        """Carries out an input at the present time, and returns its result."""
+        async with self._turn:
+            await self.server.reach(self.now)
+            task = self._begin(replace(new, time=self.now, is_stopped=self.pace.is_stopped), self._hooks.write)
+            self.server.release()
+        await asyncio.wait([task])
+        return None if task.cancelled() else task.result()
+
+    async def moment(self) -> Moment:
+        """Returns the present one, once the cluster has come to rest."""
+        async with self._turn:
+            await self.server.reach(self.now)
+            self.server.release()
+            return self.present()
+
+    def present(self) -> Moment:
+        digest = self.server.timeline.recorder.digest()
+        return replace(self._moment, inputs=tuple(self.inputs), time=self.now, digest=digest)
+
+    def _begin(self, new: Input, write: Callable[[str], None]) -> asyncio.Task[Any]:
+        self.inputs.append(new)
+        if self.lesson is not None and _changes_cluster(new):
+            self.lesson.is_changed = True
+        task = self._spawn(self._carry_out(new, write), 1 + len(self.inputs))
+        self._tasks[task] = new.kind
+        return task
+
+    def _context(self, number: int) -> Context:
+        context = Context()
+        context.run(SEATS.set, itertools.count(number * _SEATS_EACH))
+        context.run(chance.SOURCE.set, Random(f"{self.seed}/{number}"))
+        return context
+
+    def _spawn(self, work: Coroutine[Any, Any, Any], number: int) -> asyncio.Task[Any]:
+        task = asyncio.create_task(work, context=self._context(number))
+        self._tasks[task] = ""
+        task.add_done_callback(self._tasks.pop)
+        task.add_done_callback(lambda _: self._hooks.notify())
+        return task
+
+    async def _carry_out(self, new: Input, write: Callable[[str], None]) -> Any:
+        if new.kind == COMMAND:
+            words = prompt.words_of(new.text)
+            return await prompt.run_command(words, write) if prompt.is_input(words) else None
+        if new.kind == CLICK:
+            body = replace(parse(Body, new.body, place=new.name), cluster=NAME, run="")
+            return await self.operations.changing[new.name](body) if is_input_click(new.name, body.id) else None
+        if new.kind == FILE:
+            self.files[new.name] = new.text
+            return write_file(new.name, new.text)
+        if new.kind == LESSON:
+            return await self._teach(new.name)
+        for task, kind in self._tasks.items():
+            if kind == COMMAND:
+                task.cancel()
+        return None
+
+    async def _teach(self, name: str) -> None:
+        lesson = self.lesson = Lesson(name, lessons.stops_of(name))
+
+        def say(text: str) -> None:
+            if not lesson.is_changed:  # after that, the text may be untrue
+                lesson.said.append((self.now, text))
+                lesson.is_over = len(lesson.said) == lesson.stops
+                self.operations.live(NAME).connection.clients.switch(True)
+                if self.repeats_until is None:
+                    self.pace.stop()
+                self._hooks.notify()
+
+        try:
+            async with Session.at(self.layout.root, observer=True, time="follows") as session:
+                await lessons.play(name, session, say)
+        finally:
+            lesson.is_over = True
+
+    def run(self, speed: float) -> None:
+        self.pace.run(time.monotonic(), self.now, speed)
+        self.server.release()
+
+    async def close(self) -> None:
+        for name in self.files:
+            Path(name).unlink(missing_ok=True)  # noqa: ASYNC240  (the files are in memory)
+        self.server.close()
+        self.server.disconnect_all()
+        tasks = list(self._tasks)
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        with suppress(UsageError, StatusError, OSError):
+            await self.operations.rest()
+        self.server.timeline.recorder.close_files()
+        self.server.simulation.world.close()
+
+
+def is_input_click(operation: str, verb: str) -> bool:
+    return operation in ("strike", "heal", "clients") or (operation, verb) == ("time", "until")
+
+
+def _changes_cluster(new: Input) -> bool:
+    looking: Sequence[str] = ("get", "describe", "status", "top", "logs", "placement", "time")
+    if new.kind == COMMAND:
+        with suppress(UsageError, IndexError):
+            return prompt.words_of(new.text)[0] not in looking
+    return new.kind == CLICK and new.name in ("strike", "heal")
+
+
+def write_file(name: str, text: str) -> None:
+    (Path.cwd() / name).write_text(text, "utf-8", errors="replace")
+
+
+def _forget(task: asyncio.Task[Any]) -> None:
+    """An input that was refused at first is refused again in its repetition, where no user waits for the answer."""
+    if not task.cancelled():
+        task.exception()

@@ -1,0 +1,17 @@
+"""The files of the live page, some of which it shares with the report."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
+OWN, REPORT = Path(__file__).with_name("assets"), Path(__file__).parents[2] / "_experiments" / "report" / "assets"
+SHARED = (
+    *("theme.css", "map.css", "map_model.js", "map_layout.js", "map_cards.js", "map.js"),
+    *("log_cells.css", "log_cells.js", "chain.css", "chain.js"),
+)
+
+
+def asset_files() -> dict[str, Path]:
+    files = (*sorted(OWN.iterdir()), *(REPORT / name for name in SHARED))
+    return {file.name: file for file in files if file.suffix in TYPES}

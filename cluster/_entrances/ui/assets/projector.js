@@ -1,0 +1,97 @@
+// The view for a room: the map, Raft's logs, what each side can do, and one sentence, in large type and without scrolling.
+
+import { Component } from "./preact.min.js";
+import { RaftLogs, toneOf } from "./cluster.js";
+import { SPEEDS, control } from "./cluster_time.js";
+import { act, all, mayChange, model, now, shown, strike, toPresent, update } from "./model.js";
+import { clock, html, sign } from "./parts.js";
+import { jump, playOrPause } from "./slider.js";
+import { LiveMap } from "./topology.js";
+
+const AROUND_THE_MAP = 128; // pixels: the sentence and the controls
+const MOST_SIDES = 3;
+
+// The latest fault or heal, or else a decision that has come after it.
+function justHappened() {
+  const events = all("event/").map(([, event]) => event).filter(({ type }) => ["strike", "heal", "step"].includes(type));
+  const worded = events.map(({ time, type, text }) => ({ time, text: type === "strike" ? `Fault: ${text}` : text }));
+  return [shown().latest, ...worded].filter(Boolean).reduce((one, other) => (other.time >= one.time ? other : one), { time: -1, text: shown().headline?.text });
+}
+
+const capital = (text = "") => text.replace(/^(over|[a-z]+ )/, (word) => word[0].toUpperCase() + word.slice(1));
+
+function changeSpeed(by) {
+  const speed = SPEEDS[SPEEDS.indexOf(model.live.time.speed) + by];
+  if (speed) control("run", speed);
+}
+
+function cutLeader() {
+  const leader = shown()[`member/${shown().headline?.leader}`]?.machine;
+  if (leader) strike({ entry: { isolate: leader, for: "1h" } });
+}
+
+// [key, its name on the screen, what it does, the function]
+function keys() {
+  const { time } = model.live;
+  const ofTime = !time ? [
+    [" ", "Space", model.past && !model.playing ? "play" : "pause", playOrPause],
+    ["ArrowLeft", "←", "earlier", () => jump(-1)],
+    ["ArrowRight", "→", "later", () => jump(1)],
+    ["l", "L", "live", toPresent],
+  ] : [
+    [" ", "Space", time.stopped ? "run" : "stop", () => control(time.stopped ? "run" : "stop")],
+    ["ArrowDown", "↓", "slower", () => changeSpeed(-1)],
+    ["ArrowUp", "↑", "faster", () => changeSpeed(1)],
+    ["ArrowRight", "→", "decision", () => control("step", "decision")],
+    ["m", "M", "message", () => control("step", "message")],
+    ["ArrowLeft", "←", "undo", () => control("back")],
+  ];
+  const ofFaults = [["c", "C", "cut leader", cutLeader], ["h", "H", "heal", () => act("heal")]];
+  return [...(mayChange() || !time ? ofTime : []), ...(mayChange() ? ofFaults : []), ["Escape", "Esc", "leave", () => update({ view: "cluster" })]];
+}
+
+function onKey(event) {
+  const isTyping = event.target.matches("input, textarea, select");
+  if (model.chosen || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+  const found = keys().find(([key]) => key.toLowerCase() === event.key.toLowerCase());
+  if (!found) return;
+  event.preventDefault();
+  if (!event.repeat) found[3]();
+}
+
+// Of the counts of the ordinary view, it says only whether each kind of request is mostly answered.
+function served({ ledger }) {
+  return Object.entries(ledger).map(([row, [answered, stale, refused, unanswered]]) => {
+    const [tone, word] = refused + unanswered > answered + stale ? ["fail", "fail"] : stale ? ["unknown", "stale"] : answered ? ["ok", "work"] : [];
+    return word && html`<span class="nowrap">${sign(tone)} ${row}: ${word}</span>`;
+  });
+}
+
+const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
+  <b>${sign(toneOf(side))} ${side.title}</b>${!alone && html`<p class="name">${side.machines.join(", ")}</p>`}
+  <p>${side.text}</p><p class="served">${served(side)}</p></div>`;
+
+export class Projector extends Component {
+  componentDidMount() {
+    addEventListener("keydown", onKey);
+  }
+
+  componentWillUnmount() {
+    removeEventListener("keydown", onKey);
+  }
+
+  render() {
+    const { sides = [], problem } = shown();
+    const { time, text } = this.props.question ? { time: -1, text: this.props.question } : justHappened();
+    const error = model.notice?.tone === "fail" ? model.notice.text : problem;
+    const speed = model.live.time && (model.live.time.stopped ? "stopped" : model.live.time.speed === "max" ? "fastest" : `${model.live.time.speed} ×`);
+    return html`<main class="projector">
+      <p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${clock(time)}</span> `}<bdi>${capital(text)}</bdi>`}</p>
+      <${LiveMap} room=${innerHeight - AROUND_THE_MAP} />
+      <aside>${all("member/").length > 0 && html`<section><b>Raft's logs: the term of each entry</b><${RaftLogs} /></section>`}
+        ${sides.filter((side) => side.title).slice(-MOST_SIDES).map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}</aside>
+      <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap">${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
+        ${keys().map(([key, name, does, press]) => html`<button key=${key} onClick=${press}><kbd>${name}</kbd> ${does}</button>`)}</div>
+    </main>`;
+  }
+}

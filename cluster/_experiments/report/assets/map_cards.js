@@ -1,0 +1,119 @@
+// The content of the map's cards and of its legend, from what map_model.js has found. Everything is put in as text.
+
+const MapCards = {
+  ROWS: 5, // of pods and timers on a node's card
+  MOST_SHAPES: 24,
+  MOST_IN_LEGEND: 8,
+  SHORT: { apiserver: "api", "controller-manager": "ctrl", scheduler: "sched", "federation-manager": "federation", "federation-agent": "agent" },
+  SIGNS: { down: "✕ ", paused: "‖ " },
+
+  label(host, state) {
+    const component = host.replace(/^.*\.|-\d+$/g, "");
+    return (this.SIGNS[state] || "") + (this.SHORT[component] || component);
+  },
+
+  add(parent, tag, className = "", textContent = "") {
+    return parent.appendChild(Object.assign(document.createElement(tag), { className, textContent }));
+  },
+
+  machine(card, machine) {
+    card.className = `map-machine side-${machine.tone || "none"} is-${machine.role || "plain"}`;
+    card.classList.toggle("acts", Boolean(machine.acts));
+    card.classList.toggle("own", Boolean(machine.own));
+    card.replaceChildren();
+    const head = this.add(card, "span", "map-head");
+    this.add(head, "b", "", machine.title || machine.name);
+    if (machine.node) this.belief(head, machine.node);
+    else if (machine.note) this.add(head, "span", "map-note", machine.note);
+    if (machine.own) return; // its one process has the same name, and its state is in the note
+    const timers = machine.timers || [];
+    if (machine.role) this.role(this.add(card, "span", "map-line"), machine, timers.find(({ tally }) => tally)?.tally);
+    for (const line of machine.lines || []) this.add(card, "span", "", line);
+    this.processes(this.add(card, "span", "map-processes"), machine);
+    for (const timer of timers.slice(0, 2)) this.timer(card, timer);
+    if (machine.node) this.pods(this.add(card, "span", "map-pods"), machine, this.ROWS - timers.length);
+  },
+
+  belief(head, { belief, isReady, truth, differs }) {
+    const note = this.add(head, "span", `map-note${differs ? " differs" : ""}`);
+    this.add(note, "span", isReady ? "" : "not-ready", differs ? `API: ${belief}` : belief);
+    if (truth && !differs) this.add(note, "span", "map-truth", truth.replace("kubelet ", ""));
+  },
+
+  role(line, { role, term }, tally) {
+    const sign = this.add(line, "span", "map-role", `${role === "leader" ? "★ " : ""}${role}`);
+    if (term) this.add(sign, "span", "map-term", `, term ${term}`);
+    if (!tally) return;
+    const { granted, refused, voters } = tally;
+    const text = "✓".repeat(granted) + "✕".repeat(refused) + "?".repeat(Math.max(0, voters - granted - refused));
+    this.add(line, "span", "map-votes", text);
+    this.add(line.previousSibling, "span", "map-tally", `${granted} of ${voters} votes`);
+  },
+
+  processes(line, { processes, zone, shade, node }) {
+    const isFull = node?.differs || node?.taints.length > 0;
+    if (node?.differs) this.add(line, "span", "map-truth", `in truth: ${node.truth}`);
+    for (const { name, state, leads } of isFull ? [] : processes) {
+      this.add(line, "span", `is-${state}${leads ? " leads" : ""}`, this.label(name, state) + (leads ? "★" : "")).title = `${name}: ${state}${leads ? ", elected" : ""}`;
+    }
+    for (const taint of (!node?.differs && node?.taints) || []) this.add(line, "span", "map-taint", `taint ${taint}`);
+    if (zone) this.add(line, "span", `map-zone zone-${shade}`, `zone ${zone}`);
+  },
+
+  timer(parent, { name, text, share }) {
+    const bar = this.add(parent, "span", `map-timer timer-${name}`, text);
+    bar.style.setProperty("--share", `${(100 * share).toFixed(1)}%`);
+  },
+
+  shape(parent, { shape, colour }, state = "ready") {
+    this.add(parent, "i", `map-shape shape-${shape} is-${state}`).style.setProperty("--owner", `var(--c${colour})`);
+  },
+
+  pod(parent, pod) {
+    const row = this.add(parent, "span", `map-pod is-${pod.state}${pod.truth === "gone" ? " is-gone" : ""}`);
+    row.dataset.pod = pod.key;
+    this.shape(row, pod, pod.truth === "gone" ? "gone" : pod.state);
+    this.add(row, "span", "map-name", pod.name);
+    if (pod.state !== "ready" || pod.truth) this.add(row, "span", "map-word", pod.word);
+    if (pod.truth) this.add(row, "span", "map-truth", pod.truth);
+  },
+
+  // Those that do not fit are shown as shapes. Pods in trouble get the rows first.
+  pods(parent, { pods, lacks }, rows) {
+    const rowsOf = (pod) => (pod.timer ? 2 : 1);
+    const needed = pods.reduce((sum, pod) => sum + rowsOf(pod), lacks.length);
+    const isCalm = (pod) => pod.state === "ready" && !pod.timer;
+    const ranked = needed <= rows ? pods : [...pods].sort((a, b) => isCalm(a) - isCalm(b) || (a.timer?.left ?? 1e9) - (b.timer?.left ?? 1e9));
+    let [left, shown] = [needed <= rows ? rows : rows - 1, 0];
+    for (const pod of ranked) {
+      if ((left -= rowsOf(pod)) < 0) break;
+      shown += 1;
+      this.pod(parent, pod);
+      if (pod.timer) this.timer(parent, pod.timer);
+    }
+    for (const workload of lacks.slice(0, Math.max(0, left))) {
+      const row = this.add(parent, "span", "map-pod is-lacking");
+      this.shape(row, workload, "lacking");
+      this.add(row, "span", "map-name", `no pod of ${workload.name}`);
+    }
+    if (shown === pods.length) return;
+    const rest = this.add(parent, "span", "map-pod", `+${pods.length - shown}`);
+    for (const pod of ranked.slice(shown, shown + this.MOST_SHAPES)) this.shape(rest, pod, pod.state);
+  },
+
+  legend(parent, { workloads = [], waiting = [] }) {
+    const key = JSON.stringify([workloads, waiting.slice(0, 4), waiting.length]);
+    if (parent.drawn === key) return;
+    parent.drawn = key;
+    parent.replaceChildren();
+    for (const workload of workloads.slice(0, this.MOST_IN_LEGEND)) {
+      const item = this.add(parent, "span", "map-pod");
+      this.shape(item, workload);
+      item.append(`${workload.kind} ${workload.name}`);
+    }
+    if (!waiting.length) return;
+    this.add(parent, "b", "", "Without a node:");
+    for (const pod of waiting.slice(0, 3)) this.pod(parent, pod);
+    if (waiting.length > 3) this.add(parent, "span", "", `and ${waiting.length - 3} more`);
+  },
+};

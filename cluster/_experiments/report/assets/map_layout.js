@@ -1,0 +1,114 @@
+// Where the map's cards and the buttons of its links stand. `unit` is the size of the map's text in pixels.
+//
+// The machines form a ring. If that cannot hold all, it has those with a member of the store, and the others stand in rows
+// below. The user's hosts talk to each other, and a row would hide their links. So they get an oval below all that.
+
+class MapLayout {
+  static MOST_IN_OVAL = 16;
+
+  // `room` is the height in pixels that a ring should not exceed.
+  constructor(machines, width, room, unit) {
+    Object.assign(this, { width, narrow: width < 53 * unit, places: new Map(), sizes: new Map() });
+    const own = machines.filter((machine) => machine.own);
+    const others = machines.filter((machine) => !machine.own);
+    const longest = Math.max(0, ...own.map(({ name }) => name.length));
+    const ownSize = [Math.min(Math.max(6.4, 1.9 + 0.71 * longest) * unit, Math.floor(width / 2) - 12), 3.9 * unit];
+    const [plain, node] = (this.narrow ? [[9, 11.5], [9, 13.5]] : [[17, 8.9], [17.5, 11.2]]).map((size) => size.map((ems) => Math.round(ems * unit)));
+    const small = [plain[0], Math.round((this.narrow ? 7 : 5.5) * unit)];
+    for (const machine of machines) this.sizes.set(machine.name, machine.own ? ownSize : machine.node ? node : machine.role ? plain : small);
+    const most = width < 520 ? 6 : 8;
+    const members = others.filter((machine) => machine.role).slice(0, most);
+    const ring = others.length > most ? members : [...members, ...others.filter((machine) => !machine.role).reverse()];
+    const outside = [...others.filter((machine) => !ring.includes(machine)), ...own];
+    const oval = [outside.filter((machine) => machine.added), own, []].find((some) => some.length <= MapLayout.MOST_IN_OVAL);
+    this.height = ring.length ? this.placeRing(ring, members.length, Math.min(room, 44 * unit)) : 0;
+    this.placeRows(outside.filter((machine) => !oval.includes(machine)), this.height + (ring.length ? 70 : 6));
+    if (oval.length) this.placeOval(oval, this.height && this.height + 40);
+  }
+
+  largest(machines) {
+    return [0, 1].map((axis) => Math.max(0, ...machines.map(({ name }) => this.sizes.get(name)[axis])));
+  }
+
+  // Returns the ring's height, which is more than `wanted` if its cards would touch otherwise.
+  placeRing(ring, members, wanted) {
+    const first = ring.length === 2 ? 0.5 : Math.floor(Math.max(0, members - 1) / 2);
+    const angles = ring.map((_, n) => (2 * Math.PI * (n - first)) / ring.length);
+    const spread = (values) => {
+      const [low, high] = [Math.min(...values), Math.max(...values)];
+      return values.map((value) => (high - low < 0.01 ? 0.5 : (value - low) / (high - low)));
+    };
+    const shares = [spread(angles.map(Math.sin)), spread(angles.map((angle) => -Math.cos(angle)))];
+    const sizes = ring.map(({ name }) => this.sizes.get(name));
+    const placed = (height) => sizes.map((size, n) => [this.width, height].map((whole, axis) => Math.round(size[axis] / 2 + 6 + shares[axis][n] * (whole - size[axis] - 12))));
+    const touch = (places) => places.some((one, n) => places.slice(0, n).some((other, m) => (
+      [0, 1].every((axis) => Math.abs(one[axis] - other[axis]) < (sizes[n][axis] + sizes[m][axis]) / 2 + [4, 30][axis]))));
+    const tallest = this.largest(ring)[1];
+    let height = ring.length < 3 ? tallest + 16 : ring.length < 4 ? 2.6 * tallest : wanted;
+    // The lower half gives way first, since the links between nodes matter least.
+    for (let n = 0; n < 12 && touch(placed(height)); n++) shares[1] = shares[1].map((share) => (share > 0.6 ? share + (1 - share) * 0.15 : share));
+    while (touch(placed(height)) && height < 8 * tallest) height += 8;
+    placed(height).forEach((place, n) => this.places.set(ring[n].name, place));
+    return Math.round(height);
+  }
+
+  placeRows(machines, top) {
+    if (!machines.length) return;
+    const [w, h] = this.largest(machines);
+    const columns = Math.max(1, Math.min(machines.length, Math.floor(this.width / (w + 4))));
+    machines.forEach(({ name }, n) => this.places.set(name, [Math.round((((n % columns) + 0.5) * this.width) / columns), top + h / 2 + Math.floor(n / columns) * (h + 10)]));
+    this.height = Math.round(top + Math.ceil(machines.length / columns) * (h + 10));
+  }
+
+  // Places machines clockwise, in an oval that is tall enough to keep their cards apart.
+  placeOval(machines, top) {
+    const count = machines.length;
+    const [w, h] = this.largest(machines);
+    const angles = machines.map((_, n) => (2 * Math.PI * (n - (count % 2 ? 0 : 0.5))) / count);
+    const reach = Math.min((this.width - w) / 2 - 6, 90 * count);
+    const widest = Math.max(0.01, ...angles.map(Math.sin));
+    const xs = angles.map(Math.sin).map((sine) => (Math.abs(sine) < 0.01 ? 0
+      : Math.sign(sine) * Math.min(reach, Math.max(w / 2 + 30, (Math.abs(sine) / widest) * reach))));
+    const depths = angles.map((angle) => -Math.cos(angle));
+    const [low, high] = [Math.min(...depths), Math.max(...depths)];
+    const ys = depths.map((depth) => (high - low < 0.01 ? 0 : (depth - low) / (high - low)));
+    let height = count < 3 ? 0 : Math.min(60 * count, 480);
+    for (const n of machines.keys()) {
+      const next = (n + 1) % count;
+      const apart = Math.abs(ys[n] - ys[next]);
+      if (apart > 0.001 && Math.abs(xs[n] - xs[next]) < w + 8) height = Math.max(height, (h + 12) / apart);
+    }
+    machines.forEach(({ name }, n) => this.places.set(name, [this.width / 2 + xs[n], top + 6 + h / 2 + ys[n] * height].map(Math.round)));
+    this.height = Math.round(top + height + h + 12);
+  }
+
+  // For each link a place on it, if there is one: clear of cards and other buttons, and where few others cross.
+  placeHandles(links) {
+    const key = `${links.map(({ a, b, plain }) => a + b + !plain)}`;
+    if (key === this.handled) return this.handles;
+    this.handled = key;
+    const cards = [...this.places].map(([name, place]) => [place, this.sizes.get(name)]);
+    const near = ([x, y], places, dx, dy) => places.some((place) => place && Math.abs(place[0] - x) < dx && Math.abs(place[1] - y) < dy);
+    const distance = ([x, y], { a, b }) => {
+      const [[x1, y1], [x2, y2]] = [this.places.get(a), this.places.get(b)];
+      return Math.abs((x2 - x1) * (y1 - y) - (y2 - y1) * (x1 - x)) / Math.hypot(x2 - x1, y2 - y1);
+    };
+    this.handles = [];
+    for (const link of links) {
+      const free = (link.plain ? [] : [0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8, 0.1, 0.9])
+        .map((share) => this.between(link.a, link.b, share).map(Math.round))
+        .filter((place) => !cards.some(([card, [w, h]]) => near(place, [card], w / 2 + 22, h / 2 + 13)) && !near(place, this.handles, 54, 26));
+      const room = free.map((place) => Math.min(20, ...links.filter((other) => other !== link).map((other) => distance(place, other))));
+      this.handles.push(free[room.indexOf(Math.max(...room))]);
+    }
+    return this.handles;
+  }
+
+  // A point of a link, from the edge of one card to that of the other.
+  between(from, to, share) {
+    const distances = [0, 1].map((axis) => Math.abs(this.places.get(from)[axis] - this.places.get(to)[axis]));
+    const [start, end] = [from, to].map((name) => Math.min(...this.sizes.get(name).map((size, axis) => size / 2 / distances[axis])));
+    const [a, b] = [from, to].map((name) => this.places.get(name));
+    return a.map((value, axis) => value + (b[axis] - value) * (start + share * (1 - start - end)));
+  }
+}

@@ -1,0 +1,107 @@
+// What the map says about a moment: each node's pods, the timers that run out, and where the API is wrong. The report and
+// the live page each give it their facts, and it decides the rest for both. It computes only; map_cards.js draws.
+//
+// node:  {ready, off, taints}    pod: {key, node, word, ready, leaving, phase, workload, runs}    (map_data.py)
+// timer: {host, machine, name, about, due, all, votes, voters}
+
+const MapModel = {
+  COLOURS: 7,
+  SLOW: 0.1, // up to this speed, messages travel one by one
+  TRAVEL: 0.9, // real seconds that such a message takes at least
+  SHAPES: { Deployment: "circle", ReplicaSet: "circle", DaemonSet: "square", StatefulSet: "diamond", Job: "triangle" },
+  OUTCOMES: { election: "calls an election", quorum: "steps down", lease: "stops leading", takeover: "may take over", "node-grace": "NotReady", toleration: "evicted" },
+
+  // Adds `node`, `pods` and `timers` to each machine. Returns the workloads, and the pods that have no node.
+  // `cut(a, b)` says whether no message gets from one machine to another. With `concealed`, only the API's view is shown.
+  furnish(machines, { time, nodes, pods, timers, cut, concealed }) {
+    const workloads = this.workloads(pods);
+    const masters = machines.filter(({ processes }) => processes.some(({ name }) => /(^|\.)apiserver-\d+$/.test(name)));
+    const podsOn = this.group(pods, (pod) => pod.node);
+    const running = timers.map((timer) => this.timer(timer, time)).sort((a, b) => a.rank - b.rank || a.left - b.left);
+    const evictions = new Map(running.filter(({ name }) => name === "toleration").map((timer) => [timer.about, timer]));
+    const timersOn = this.group(running.filter(({ name }) => name !== "toleration"), (timer) => (timer.name === "node-grace" ? timer.about : timer.machine));
+    for (const machine of machines) {
+      machine.timers = timersOn.get(machine.name) || [];
+      const node = nodes.get(machine.name);
+      if (!node) continue;
+      const truth = concealed ? "" : this.truth(machine, masters, cut);
+      const own = podsOn.get(machine.name) || [];
+      machine.node = this.node(node, truth);
+      machine.pods = own.map((pod) => this.pod(pod, workloads, truth, evictions.get(pod.key))).sort((a, b) => a.key.localeCompare(b.key));
+      machine.lacks = [...workloads.values()].filter(({ id, kind }) => kind === "DaemonSet" && !own.some((pod) => this.workloadOf(pod) === id));
+    }
+    return { workloads: [...workloads.values()], waiting: (podsOn.get("") || []).map((pod) => this.pod(pod, workloads, "")) };
+  },
+
+  group(items, keyOf) {
+    const found = new Map();
+    for (const item of items) found.get(keyOf(item))?.push(item) ?? found.set(keyOf(item), [item]);
+    return found;
+  },
+
+  workloadOf({ key, workload }) {
+    return workload ? `${workload} in ${key.split("/")[0]}` : "";
+  },
+
+  workloads(pods) {
+    const ids = [...new Set(pods.map((pod) => this.workloadOf(pod)))].filter(Boolean);
+    // Those of the namespace default come first, so that they keep their colours when an add-on arrives.
+    ids.sort((a, b) => b.endsWith(" in default") - a.endsWith(" in default") || a.localeCompare(b));
+    return new Map(ids.map((id, n) => {
+      const [kind, name] = id.split(/[/ ]/);
+      return [id, { id, kind, name, shape: this.SHAPES[kind] || "ring", colour: 1 + (n % this.COLOURS) }];
+    }));
+  },
+
+  truth({ name, off, processes }, masters, cut) {
+    const kubelet = processes.find((process) => /(^|\.)kubelet-\d+$/.test(process.name));
+    if (off) return "off";
+    if (kubelet?.state === "down" || kubelet?.state === "paused") return `kubelet ${kubelet.state}`;
+    const isCutOff = masters.length > 0 && masters.every((master) => cut(name, master.name) || cut(master.name, name));
+    return isCutOff ? "cut off" : "up";
+  },
+
+  node({ ready, off, taints }, truth) {
+    const isReady = ready === "True";
+    const belief = (isReady ? "Ready" : "NotReady") + (off ? ", cordoned" : "");
+    const evicting = taints.filter((taint) => taint.endsWith(":NoExecute")).map((taint) => taint.replace(/^.*\//, ""));
+    return { belief, isReady, truth: isReady && truth === "up" ? "" : truth, differs: Boolean(truth) && isReady !== (truth === "up"), taints: evicting };
+  },
+
+  pod(pod, workloads, machine, timer) {
+    const { key, word, ready, leaving, phase } = pod;
+    const { shape = "ring", colour = 8, kind, name: owner } = workloads.get(this.workloadOf(pod)) || {};
+    const whole = key.slice(key.indexOf("/") + 1);
+    const name = kind === "Deployment" && whole.startsWith(`${owner}-`) ? `${owner}-${whole.split("-").at(-1)}` : whole;
+    const hasEnded = phase === "Succeeded" || phase === "Failed";
+    const state = leaving ? "leaving" : hasEnded ? "ended" : ready ? "ready" : "waiting";
+    return { key, name, shape, colour, state, timer, word: word === "Running" && !ready ? "not ready" : word, truth: this.podTruth(pod, machine) };
+  },
+
+  // A kubelet that reaches no apiserver cannot report its containers. `runs` is known only where their records are.
+  podTruth({ phase, ready, leaving, runs }, machine) {
+    if (phase !== "Running" || !machine || machine === "up") return "";
+    if (machine === "off" || runs === false) return "gone";
+    return ready && !leaving ? "" : runs ? "runs" : "may run";
+  },
+
+  timer(timer, time) {
+    const { host, name, due, all, votes, voters } = timer;
+    const left = Math.max(0, due - time);
+    const component = name === "lease" || name === "takeover" ? `${MapCards.label(host)} ` : "";
+    const outcome = votes ? "tries again" : this.OUTCOMES[name];
+    const text = `${component}${outcome}${left ? ` in ${left.toFixed(left < 2 ? 2 : left < 20 ? 1 : 0)} s` : ""}`;
+    const tally = votes && { granted: Object.values(votes).filter(Boolean).length, refused: Object.values(votes).filter((vote) => !vote).length, voters };
+    return { ...timer, left, text, tally, share: all > 0 ? Math.min(1, left / all) : 0, rank: component ? 1 : 0 };
+  },
+
+  // How far a message is on its way, or null if it is not to be seen. A flight lasts at least `stretch` seconds.
+  share({ sent, arrived, lost }, time, stretch) {
+    const age = time - sent;
+    if (age < 0) return null;
+    if (lost) return age <= Math.max(stretch, 0.002) ? Math.min(0.5, stretch ? age / stretch : 0.5) : null;
+    if (arrived === undefined) return stretch ? Math.min(0.6, age / stretch) : 0.4;
+    const length = Math.max(arrived - sent, stretch);
+    return age <= length + 1e-9 ? Math.min(0.85, length ? age / length : 1) : null;
+  },
+};

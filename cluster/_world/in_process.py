@@ -1,0 +1,22 @@
+"""Clusters that are served inside this very process, as in a browser, which has neither sockets nor other processes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Protocol
+
+if TYPE_CHECKING:
+    import asyncio
+
+
+class InProcess(Protocol):
+    async def connect(self, protocol: asyncio.Protocol) -> None:
+        """Does what connecting to the control socket would."""
+
+    def call(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns the answer to a request that needs no time."""
+
+
+IN_PROCESS: dict[Path, InProcess] = {}
+"""They are listed by the path that their control socket would have."""

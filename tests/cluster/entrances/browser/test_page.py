@@ -1,0 +1,121 @@
+"""The page without a server, in this Python. tests/proc/test_static_page.py has it in a browser."""
+
+import pytest
+
+from cluster._entrances.browser.moments import COMMAND, Input, Moment, link_of, read_link
+from tests.cluster.entrances.browser import stories
+from tests.cluster.entrances.browser.tab import opened
+from tests.proc.transcripts import missing_lines, steps_of
+
+pytestmark = pytest.mark.slow
+WRITES_A_FILE = "open('ran', 'w').close()\n\nasync def run(host):\n    await host.receive('never')\n"
+
+
+@pytest.fixture
+def tab(tmp_path):
+    with opened(tmp_path) as found:
+        found.ask("open")
+        yield found
+
+
+@pytest.mark.soak(story=list(range(1, 20)))
+@pytest.mark.parametrize("story", range(20))
+def test_a_link_and_going_back_repeat_the_run(tab, story):
+    link = stories.play(tab, story)
+    first = tab.time()
+    assert read_link(link).digest == first["digest"]
+    tab.type(f"time back --at {first['time'] / 2:.3f}s")
+    tab.ask("type", text="isolate worker-0")
+    tab.type("time redo")
+    assert tab.time()["digest"] == first["digest"]
+    tab.ask("open", text=link)
+    assert (tab.time()["time"], tab.time()["digest"], tab.state["warning"]) == (first["time"], first["digest"], "")
+
+
+def test_the_readme_can_be_typed(tab):
+    first, *steps, _down, _survive = steps_of("README.md")
+    assert "is up" in tab.type(first.command)
+    tab.type("time stop")
+    for step in steps:
+        if waited := step.command.partition("# after ")[2]:
+            tab.type(f"time step {waited.split()[0]}s")
+        assert missing_lines(step, tab.type(step.command)) == [], step.command
+    assert "a browser cannot run 'survive'" in tab.type(_survive.command, status=2)
+
+
+def test_a_watch_is_interrupted_and_a_mistake_leaves_the_cluster_as_it_is(tab):
+    watching = tab.begin("type", text="get nodes -w")
+    tab.until(lambda: "worker-2" in tab.state.get("transcript", ""))
+    assert "another command still runs" in tab.type("get pods", status=2)
+    tab.ask("interrupt")
+    tab.until(watching.done)
+    tab.type("time stop")
+    before = tab.time()
+    for line in ("up --workers 500", "up --world proc", "up --add x=scenarios/x.py:run", "up --nonsense", "get 'pods"):
+        assert "error: " in tab.type(line, status=2)
+    assert tab.time() == before
+
+
+def test_the_code_of_a_link_runs_only_after_its_reader_has_agreed(tab, tmp_path):
+    up = ("--only", "hosts", "--add", "node=node.py:run")
+    link = link_of(Moment(up, {"node.py": WRITES_A_FILE}, time=1.0, release="earlier"))
+    assert tab.ask("open", text=link) == {"code": [["node.py", WRITES_A_FILE]]}
+    assert not (tmp_path / "node.py").exists()
+    tab.ask("open", text=link, on=True)
+    tab.until(lambda: "another release (earlier)" in tab.state["warning"])
+    assert (tmp_path / "ran").exists()
+
+
+def test_a_link_can_name_no_other_code_and_no_other_command(tab, tmp_path):
+    (tmp_path / "other.py").write_text(WRITES_A_FILE)
+    assert "none of your files" in tab.attempt("open", text=link_of(Moment(("--add", "x=other.py:run"))))["error"]
+    typed = ("up --add x=other.py:run", "time save made.py", "run other.py")
+    tab.ask("open", text=link_of(Moment(inputs=tuple(Input(1.0, COMMAND, text=line) for line in typed), time=1.5)))
+    assert {path.name for path in tmp_path.iterdir()} == {".capstan", "other.py", "scenarios"}
+
+
+def stops_of(tab, name):
+    """Yields the state at each stop of a lesson."""
+    tab.ask("lesson", id=name)
+    for count in (1, 2, 3):
+        tab.ask("time", id="run", text="max")
+        tab.until(lambda count=count: len((tab.state.get("lesson") or {}).get("said", ())) == count)
+        at = tab.state["lesson"]["said"][-1][0]
+        tab.until(lambda at=at: tab.state["time"] == {"now": at, "stopped": True, "speed": "max", "other": False})
+        yield tab.state
+
+
+def having(state, prefix):
+    return [value for key, value in state.items() if key.startswith(prefix) and value]
+
+
+def test_the_lesson_on_a_partition_says_what_is_so(tab):
+    stops = stops_of(tab, "lesson-partition")
+    timers = sorted(having(next(stops), "timer/"), key=lambda timer: timer["due"])
+    assert [timer["name"] for timer in timers] == ["quorum", "election", "election"]
+    old, new = (f"member/{timer['host']}" for timer in timers[:2])
+    state = next(stops)
+    assert (state[new]["role"], state[new]["term"], state[old]["term"]) == ("leader", 2, 1)
+    assert state[old]["role"] != "leader"
+    assert state[old]["last"] >= state[new]["terms"][-1][0]
+    state = next(stops)
+    assert state[old]["terms"] == state[new]["terms"]
+
+
+def placed(state):
+    return sorted((pod["node"], pod["word"]) for pod in having(state, "object/Pod/"))
+
+
+def test_the_lesson_on_a_lost_node_says_what_is_so(tab):
+    stops = stops_of(tab, "lesson-lost-node")
+    state = next(stops)
+    assert (state["object/Node//worker-1"]["status"], len(placed(state))) == ("Ready", 3)
+    assert [(timer["name"], timer["about"]) for timer in having(state, "timer/")] == [("node-grace", "worker-1")]
+    pods = placed(next(stops))
+    assert (len(pods), [word for node, word in pods if node == "worker-1"]) == (4, ["Terminating"])
+    assert placed(next(stops)) == [pod for pod in pods if pod[0] != "worker-1"]
+
+
+def test_the_lesson_on_a_daemonset_says_what_is_so(tab):
+    nodes = [[node[-1] for node, _ in placed(state)] for state in stops_of(tab, "lesson-daemonset")]
+    assert nodes == [[], ["0", "2"], ["0", "1", "2"]]
