@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
-
-if TYPE_CHECKING:
-    import asyncio
+from typing import Any, Protocol
 
 
 class InProcess(Protocol):
-    async def connect(self, protocol: asyncio.Protocol) -> None:
-        """Does what connecting to the control socket would."""
+    async def connect(self, protocol: Any) -> None:
+        """Does for an asyncio protocol what connecting to the control socket would."""
 
     def call(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Returns the answer to a request that needs no time."""
