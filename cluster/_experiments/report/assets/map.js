@@ -95,7 +95,7 @@ class ClusterMap {
     const ratio = Math.min(window.devicePixelRatio || 1, 2);
     Object.assign(this.canvas, { width: width * ratio, height: this.height * ratio });
     this.canvas.getContext("2d").setTransform(ratio, 0, 0, ratio, 0, 0);
-    this.frame.style.height = `${this.height}px`;
+    this.frame.style.height = this.canvas.style.height = `${this.height}px`;
     this.frame.classList.toggle("narrow", this.layout.narrow);
     this.painted = "";
   }

@@ -38,17 +38,21 @@ class MapLayout {
       const [low, high] = [Math.min(...values), Math.max(...values)];
       return values.map((value) => (high - low < 0.01 ? 0.5 : (value - low) / (high - low)));
     };
-    const shares = [spread(angles.map(Math.sin)), spread(angles.map((angle) => -Math.cos(angle)))];
+    const circle = [angles.map(Math.sin), angles.map((angle) => -Math.cos(angle))];
+    const [across, down] = circle.map(spread);
+    // If a circle is too high, its lower half gives way, since the links between nodes matter least. A square comes last,
+    // because its cards hide the links along its sides.
+    const bent = [1, 0.8, 0.6, 0.4, 0.2].map((rest) => [across, down.map((share) => (share > 0.6 ? 1 - (1 - share) * rest : share))]);
+    const square = circle.map((values) => spread(values.map((value, n) => value / Math.max(Math.abs(circle[0][n]), Math.abs(circle[1][n])))));
     const sizes = ring.map(({ name }) => this.sizes.get(name));
-    const placed = (height) => sizes.map((size, n) => [this.width, height].map((whole, axis) => Math.round(size[axis] / 2 + 6 + shares[axis][n] * (whole - size[axis] - 12))));
+    const placed = (shares, height) => sizes.map((size, n) => [this.width, height].map((whole, axis) => Math.round(size[axis] / 2 + 6 + shares[axis][n] * (whole - size[axis] - 12))));
     const touch = (places) => places.some((one, n) => places.slice(0, n).some((other, m) => (
       [0, 1].every((axis) => Math.abs(one[axis] - other[axis]) < (sizes[n][axis] + sizes[m][axis]) / 2 + [4, 30][axis]))));
     const tallest = this.largest(ring)[1];
     let height = ring.length < 3 ? tallest + 16 : ring.length < 4 ? 2.6 * tallest : wanted;
-    // The lower half gives way first, since the links between nodes matter least.
-    for (let n = 0; n < 12 && touch(placed(height)); n++) shares[1] = shares[1].map((share) => (share > 0.6 ? share + (1 - share) * 0.15 : share));
-    while (touch(placed(height)) && height < 8 * tallest) height += 8;
-    placed(height).forEach((place, n) => this.places.set(ring[n].name, place));
+    const fitting = () => [...bent, square].find((shares) => !touch(placed(shares, height)));
+    while (!fitting() && height < 8 * tallest) height += 8;
+    placed(fitting() || bent[0], height).forEach((place, n) => this.places.set(ring[n].name, place));
     return Math.round(height);
   }
 
