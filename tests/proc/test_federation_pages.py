@@ -167,8 +167,8 @@ def replaying(scenario, history, timeline, monkeypatch):
     known.jobs["r"] = runs.Job(
         scenario, Path("run"), "sim", "", "", None, None, "r", result={"outcome": "holds", "recorded": True}
     )
-    monkeypatch.setattr(operations, "Runs", lambda notify: known)
-    monkeypatch.setattr(operations, "recording", lambda folder: (history, timeline))
+    monkeypatch.setattr(runs, "Runs", lambda notify: known)
+    monkeypatch.setattr(runs, "recording", lambda folder: (history, timeline))
     monkeypatch.setattr(runs.Job, "stop", lambda job: None)
     loop, serving = asyncio.new_event_loop(), server.serving("dev", 0, lambda address: None, read_only=False)
     address = loop.run_until_complete(serving.__aenter__())

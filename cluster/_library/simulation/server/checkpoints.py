@@ -18,6 +18,7 @@ from typing import Any
 
 from cluster._library.simulation.files import CHECKPOINTS
 from cluster._world.proc.platform import can_fork_safely
+from cluster._world.proc.syscalls import close_all_but
 
 INTERVAL = 60.0
 """Simulated seconds between two copies."""
@@ -68,7 +69,8 @@ class Checkpoints:
             for copy in self._copies[:-KEPT]:
                 self._drop(copy)
             return None
-        _close_all_but({reading, *self._kept_open, *(copy.pipe for copy in self._copies)})
+        # A copy must not keep the ports and the connections of the process that goes on.
+        close_all_but({reading, *self._kept_open, *(copy.pipe for copy in self._copies)})
         return self._sleep(now, reading, links, sizes)
 
     def _sleep(self, now: float, reading: int, links: Path, sizes: Mapping[Path, int]) -> Order:
@@ -129,12 +131,3 @@ def _restore(sizes: Mapping[Path, int], links: Path) -> None:
         os.link(links / str(number), links / "new")
         os.replace(links / "new", path)
         (links / "new").unlink(missing_ok=True)  # renaming does nothing if both are the same file
-
-
-def _close_all_but(kept: Collection[int]) -> None:
-    """A copy must not keep the ports and the connections of the process that goes on."""
-    low = 3
-    for fd in sorted(kept):
-        os.closerange(low, fd)
-        low = max(low, fd + 1)
-    os.closerange(low, os.sysconf("SC_OPEN_MAX"))
