@@ -11,7 +11,16 @@ timeline:
 - await: node worker-1 is NotReady
 - wait: 500ms
 - say: worker-1 is off and NotReady. Next, a DaemonSet is created. How many pods will it get, and where?
-- apply: manifests/daemonset-log-agent.yaml
+- apply:
+    object:
+      apiVersion: apps/v1
+      kind: DaemonSet
+      metadata: {name: log-agent}
+      spec:
+        selector: {matchLabels: {app: log-agent}}
+        template:
+          metadata: {labels: {app: log-agent}}
+          spec: {containers: [{name: agent, image: nginx}]}
 - wait: 2s
 - say: It has a pod on each of the two Ready nodes. It leaves out worker-1, and no other node gets a pod in its place. What happens when worker-1 returns?
 - heal:

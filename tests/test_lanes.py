@@ -25,6 +25,9 @@ def project(tmp_path):
     for path in (lanes.ROOT / "tests").glob("*.py"):
         if not path.match("test_*.py"):
             shutil.copy(path, tmp_path / "tests")
+    (tmp_path / "tests/mac").mkdir()
+    for name in ("mac/__init__.py", "mac/skips.py"):
+        shutil.copy(lanes.ROOT / "tests" / name, tmp_path / "tests" / name)
     for name in ("store/__init__.py", "durations.txt"):
         (tmp_path / "tests" / name).touch()
     shutil.copy(lanes.ROOT / "pyproject.toml", tmp_path)

@@ -87,7 +87,7 @@ class Player:
         self.inputs: list[Input] = []
         self.files = dict(moment.files)
         self.lesson: Lesson | None = None
-        self.operations = Operations(NAME, hooks.notify)
+        self.operations = Operations(NAME, hooks.notify, has_runs=False)
         self.began = 0.0
         """The time at which the cluster was up."""
         self.repeats_until: float | None = moment.time

@@ -66,7 +66,8 @@ Operation = Callable[[Body], Awaitable[Any]]
 class Operations:
     """`first`: the cluster that a new page shows."""
 
-    def __init__(self, first: str, notify: Callable[[], None]) -> None:
+    def __init__(self, first: str, notify: Callable[[], None], *, has_runs: bool = True) -> None:
+        self._has_runs = has_runs
         self._first = first
         self._notify = notify
         self._clusters: dict[str, Live] = {}
@@ -108,7 +109,7 @@ class Operations:
         return Runs(self._notify)
 
     def _jobs(self) -> Mapping[str, Job]:
-        return self.runs.jobs if "runs" in vars(self) else {}
+        return self.runs.jobs if self._has_runs else {}
 
     async def _catalogue(self, body: Body) -> Any:
         from cluster._entrances.ui.runs import catalogue
