@@ -17,7 +17,7 @@ _MAP = "document.querySelector('.map').getBoundingClientRect().toJSON()"
 
 
 def photograph(file: Path) -> None:
-    """It shows a node that is lost, and an election that has begun."""
+    """Takes a picture of the map with a lost node and an election that has begun."""
     with (
         tempfile.TemporaryDirectory() as folder,
         chdir(folder),

@@ -26,7 +26,7 @@ window.answer = (await loadPyodide()).runPython("1 + 1");
 
 @dataclass(frozen=True, slots=True)
 class Served:
-    """`sent` has the bytes of the files that it has sent, by their paths."""
+    """A web server. `sent` counts the bytes that it has sent of each path."""
 
     address: str
     sent: Counter[str]
@@ -44,7 +44,7 @@ def served(folder: Path) -> Iterator[Served]:
             super().send_header(keyword, value)
 
         def log_message(self, *args: Any) -> None:
-            """It keeps no log."""
+            """Keeps no log."""
 
     with ThreadingHTTPServer(("127.0.0.1", 0), partial(Handler, directory=folder)) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()

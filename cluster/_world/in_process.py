@@ -16,4 +16,4 @@ class InProcess(Protocol):
 
 
 IN_PROCESS: dict[Path, InProcess] = {}
-"""They are listed by the path that their control socket would have."""
+"""The clusters of this process, by the path that their control socket would have."""

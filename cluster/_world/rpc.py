@@ -122,7 +122,7 @@ class BatchedResponder(Responder):
 
 class Rpc:
     def __init__(self, host: Host, *, keepalive: float = 2.0, is_aligned: bool = False) -> None:
-        """`is_aligned` makes it ping at the ticks of cluster/_base/ticks.py, and its answers signs of life."""
+        """If it `is_aligned`, it pings at the ticks of cluster/_base/ticks.py, and its answers are signs of life."""
         self.host = host
         self.keepalive = keepalive
         self._loop = asyncio.get_running_loop()  # before Python 3.12, each such call is a system call

@@ -25,7 +25,7 @@ OVERDUE = 1.5
 
 
 class Timer(NamedTuple):
-    """`since` and `due` are times of its host's monotonic clock."""
+    """A timer that will decide something. `since` and `due` are times of its host's monotonic clock."""
 
     name: str
     about: str

@@ -26,7 +26,9 @@ _FILE_NAME = re.compile(r"[A-Za-z0-9][\w-]{0,50}\.(yaml|yml|json|py)", re.ASCII)
 
 @dataclass(frozen=True, slots=True)
 class Input:
-    """`name` is a click's operation, a file or a lesson. `text` is a command line or a file's content, and `body`
+    """Something that the student has done.
+
+    `name` is a click's operation, a file or a lesson. `text` is a command line or a file's content, and `body`
     belongs to a click. A command reads in another way while the time `is_stopped`."""
 
     time: float
@@ -39,7 +41,9 @@ class Input:
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """`up` are the options of that command, with the seed, and `files` those that existed then. `digest` is that of the
+    """A state of the cluster, given by what leads to it.
+
+    `up` are the options of that command, with the seed, and `files` those that existed then. `digest` is that of the
     cluster at `time`, as the `release` has played it."""
 
     up: tuple[str, ...] = ()

@@ -141,7 +141,7 @@ class Page:
         return {"text": "saved", "command": "capstan run my-scenario.yaml", "download": download}
 
     async def _open(self, body: Body) -> dict[str, Any]:
-        """`text` is a link, or nothing for a new cluster. Code runs only if the reader has agreed (`on`)."""
+        """Opens the link in `text`, or else a new cluster. Code runs only if the reader has agreed (`on`)."""
         moment = moments.read_link(body.text) if body.text else Moment()
         if moment.code() and not body.on:
             return {"code": moment.code()}

@@ -43,7 +43,7 @@ _LOG_NOTES = 0.02
 
 @dataclass(frozen=True, slots=True)
 class Hooks:
-    """`write` gets the output of commands. `facts` and `go_back` are as for the server's `Owner`."""
+    """What a player calls in its page. `write` gets the output of commands; for the last two, see `Owner`."""
 
     notify: Callable[[], None]
     write: Callable[[str], None]
@@ -54,7 +54,7 @@ class Hooks:
 
 @dataclass(slots=True)
 class Lesson:
-    """`said` has the time and the text of each stop so far. After an input of the student's, it `is_changed`."""
+    """A lesson's progress. `said` has the time and text of each stop. An input of the student's sets `is_changed`."""
 
     name: str
     stops: int
@@ -80,7 +80,7 @@ def plan(moment: Moment, where: Path) -> tuple[ClusterSpec, int]:
 
 
 class Player:
-    """It takes the current folder for its files. Raises UsageError, and changes nothing, if its options are wrong."""
+    """One cluster in the current folder, with its inputs. Wrong options raise UsageError and change nothing."""
 
     def __init__(self, moment: Moment, hooks: Hooks) -> None:
         self.layout = Layout.of(Path.cwd() / ".capstan" / NAME)

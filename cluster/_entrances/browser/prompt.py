@@ -44,7 +44,7 @@ def words_of(line: str) -> list[str]:
 
 
 def is_input(words: Sequence[str]) -> bool:
-    """`time until` watches objects, and the other controls of the time leave no trace in the cluster."""
+    """Returns whether the command leaves a trace in the cluster. Of the time's controls, only `until` does."""
     return bool(words) and (words[0] in REACHING or list(words[:2]) == ["time", "until"])
 
 

@@ -22,7 +22,7 @@ from cluster._library.simulation.control import STEP_LIMIT, TimeControl, TimeSta
 
 
 class _TimeGroup(click.Group):
-    """Without a word, it shows the time."""
+    """The command `time`, which means `time show` if it has no verb."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         is_bare = not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names)

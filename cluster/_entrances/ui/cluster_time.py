@@ -19,7 +19,7 @@ def shown(state: TimeState, *, has_other: bool) -> dict[str, Any]:
 
 
 async def carry_out(session: Session, verb: str, text: str) -> dict[str, str]:
-    """`text` is the verb's argument, as in the command. The page has a session of its own for this, since going back
+    """Does what `capstan time VERB TEXT` does. The page has a session of its own for this, since going back
     ends a session."""
     control, words = TimeControl(session), [text] if text else []
     match verb:

@@ -58,7 +58,7 @@ class Live:
         self._task: asyncio.Task[None] | None = None
         self._closing = False
         self._timeline: tuple[float, object] | None = None
-        """Of a simulated cluster: when it was started, and the outcome that it has left behind."""
+        """When a simulated cluster was started, and the outcome that it has left behind."""
         self.shown_time: bytes | None = None
         self._links: dict[MessageFilter, LinkMessages] = {}
         self._logs: dict[str, tuple[ComponentLog, deque[str]]] = {}

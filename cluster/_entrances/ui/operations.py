@@ -103,7 +103,7 @@ class Operations:
 
     @cached_property
     def runs(self) -> Runs:
-        """They come with their first use, since they import half of Capstan, which a browser would have to wait for."""
+        """Returns the runs. They import half of Capstan, so a browser loads them only at their first use."""
         from cluster._entrances.ui.runs import Runs
 
         return Runs(self._notify)
@@ -236,7 +236,7 @@ class Operations:
             return await live.log(body.id, body.name, body.member)
 
     async def _control_time(self, body: Body) -> dict[str, str]:
-        """`id` is the verb, and `text` its argument. `name` is that of a scenario that is to be saved."""
+        """Controls the time. `id` is the verb, `text` its argument, and `name` that of a scenario to be saved."""
         async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
             if body.id != "save":
                 return await cluster_time.carry_out(session, body.id, body.text)

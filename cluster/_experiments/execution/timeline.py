@@ -54,7 +54,7 @@ class Timeline:
         self.context = context
         self.observer = observer
         self.on_say: OnSay | None = None
-        """It gets the text of each entry `say`."""
+        """Receives the text of each entry `say`."""
         self.resolver = TargetResolver(observer)
         self.conditions = ConditionEvaluator(observer, self.resolver)
         self.results: dict[int, ActionResult] = {}

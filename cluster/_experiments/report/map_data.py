@@ -17,7 +17,7 @@ TIMER_EVENTS = frozenset((TIMER, *_ENDS_PROCESS))
 
 
 def pod_on_map(pod: Object) -> Shown:
-    """`workload` is "KIND/NAME" of what the user has created, such as a Deployment, or "" for a pod without one."""
+    """Returns what the map shows of a pod. `workload` is "KIND/NAME" of what the user has created, or ""."""
     owner = meta.controller_of(pod) or {}
     kind, name = owner.get("kind", ""), owner.get("name", "")
     if kind == "ReplicaSet" and (template := meta.labels_of(pod).get("pod-template-hash")):

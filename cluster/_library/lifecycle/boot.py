@@ -203,7 +203,7 @@ async def _up_simulated(where: Path, boot: Boot, seed: int) -> Booted:
 
 
 async def start_simulated_hosts(session: Session, *, wait: bool = True, store_trace: float = 0.0) -> None:
-    """With `store_trace`, the store's members note their logs after each so many seconds."""
+    """Starts the hosts. The store's members note their logs every `store_trace` seconds, unless that is 0."""
     spec = session.spec
     note_spec(session.world, session.folder / SPEC)
     if store_trace and spec.engine in OWN_KEY_SPACE:

@@ -54,7 +54,7 @@ class TimeState:
 
 
 def state_of(data: Mapping[str, Any], events: Sequence[str] = ()) -> TimeState:
-    """`data` is the answer to the operation `time`."""
+    """Reads the answer to the operation `time`."""
     problem = f"the simulation cannot go on: {data['failure']}" if data["failure"] else ""
     if data["differs_since"] is not None and not problem:
         problem = (
@@ -103,7 +103,7 @@ class TimeControl:
         return state_of(await self._world.call("stop"))
 
     async def run(self, speed: Duration | None = None) -> TimeState:
-        """Without a speed, it goes on at the one that it had."""
+        """Lets the time run at `speed`, or else at the speed that it had."""
         return state_of(await self._world.call("run", speed=None if speed is None else read_speed(speed, "speed")))
 
     async def step(self, to: Duration = MESSAGE, kinds: Sequence[str] = (), hosts: Sequence[str] = ()) -> TimeState:

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from cluster._base.errors import UsageError
 
 SETTINGS = "simulation.json"
-"""It has the fields of `Settings`, and marks the folder as that of a simulated cluster."""
+"""The file with the fields of `Settings`. It marks the folder as that of a simulated cluster."""
 INPUTS, OTHER_INPUTS = "inputs", "inputs.other"
 """The log of inputs, and the one that going back has left behind."""
 OTHER_OUTCOME = "outcome.other.json"
@@ -29,7 +29,9 @@ class Endpoint:
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """`keepalive` is that of the cluster's streams, and `run_command` is `capstan time run` as its user types that.
+    """How a simulated cluster was started.
+
+    `keepalive` is that of the cluster's streams, and `run_command` is `capstan time run` as its user types that.
     `group` is the ID of the group that all its processes are in."""
 
     seed: int
@@ -41,7 +43,7 @@ class Settings:
 
 
 def seconds_text(time: float) -> str:
-    """It is rounded down, so that going back to the time that is shown undoes what has happened then."""
+    """Formats a time. It rounds down, so that going back to the time that is shown undoes what happened then."""
     return f"{math.floor(time * 1000 + 1e-6) / 1000:.3f} s"
 
 

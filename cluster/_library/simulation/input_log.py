@@ -13,7 +13,9 @@ _CHUNK = 1 << 20
 
 
 class Input(NamedTuple):
-    """`sender` is the number of a connection. `digest` is that of the journal before the input, by which a repetition
+    """One thing that was done to the simulation.
+
+    `sender` is the number of a connection. `digest` is that of the journal before the input, by which a repetition
     notices that it has gone another way."""
 
     time: float

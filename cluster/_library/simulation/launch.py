@@ -28,7 +28,7 @@ from cluster._world.proc.supervisor.control_protocol import call_blocking
 
 _SERVER = "cluster._library.simulation.server"
 _LOG = "simulator.log"
-"""It has the process's own output. It is not in the folder of logs, since going back must not take it back."""
+"""The process's own output. It is not in the folder of logs, since going back must not take it back."""
 _PATIENCE = 2.0
 """Seconds for which `down` waits before it kills. A repetition answers nothing until it is over."""
 
@@ -45,7 +45,7 @@ def mark_folder(layout: Layout, spec: ClusterSpec, seed: int, log_level: str) ->
 
 
 def _run_command(layout: Layout) -> str:
-    """It names no folder, since a warning for kubectl has room for few letters."""
+    """Returns the command that lets the time run. It names no folder, since a warning for kubectl must be short."""
     return command_line("time", "run", *(() if layout.root.name == "dev" else ("--cluster", layout.root.name)))
 
 

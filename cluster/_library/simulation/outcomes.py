@@ -101,7 +101,7 @@ def _table(differences: Mapping[str, tuple[str, str]]) -> list[str]:
 
 
 def outcome_of(where: Path, status: Mapping[str, Any], since: float) -> Outcome:
-    """`status` is that of the cluster, which has to be stopped."""
+    """Sums up what has happened since a time. `status` is that of the cluster, which has to be stopped."""
     evidence, clock = evidence_of_cluster(Layout.of(where)), status["simulation"]
     hosts = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items()}
     state = {**hosts, "leader:store": _leader(evidence, hosts), **_workloads(evidence, clock["epoch"] + clock["now"])}

@@ -32,7 +32,9 @@ _MOST_NAMED = 10
 def scenario_text(
     name: str, spec: ClusterSpec, seed: int, actions: Sequence[Action], now: float, leader: str, folder: Path
 ) -> str:
-    """`leader` led the store before the first action. Raises UsageError if a timeline can do none of the actions."""
+    """Returns the text of a scenario that repeats the actions.
+
+    `leader` led the store before the first action. Raises UsageError if a timeline can do none of the actions."""
     kept = [action for action in actions if action.entry is not None]
     if not kept:
         raise UsageError("nothing was done that a scenario could repeat", remedy="inject a fault, or apply a manifest")

@@ -16,7 +16,7 @@ _GENERATED_LABELS = ("pod-template-hash", "controller-revision-hash", "pod-templ
 
 
 class Write(NamedTuple):
-    """`verb` is create, update, patch or delete. `result` is what the apiserver has answered."""
+    """A user's create, update, patch or delete. `result` is what the apiserver has answered."""
 
     verb: str
     kind: str

@@ -114,7 +114,7 @@ def add_bundle(compressed: bytes) -> None:
 
 
 def install(download: Callable[[str], bytes] | None) -> None:
-    """`download` returns the bundle of a name, and blocks meanwhile."""
+    """Lets imports find the bundles. `download` returns the bundle of a name, and blocks meanwhile."""
     global _download
     _download = download
     sys.meta_path.insert(0, _AbsentModules())

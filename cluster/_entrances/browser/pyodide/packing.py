@@ -71,7 +71,7 @@ def _write_library(file: Path) -> dict[str, bytes]:
 
 
 def pack(bundles: dict[str, Any], source: str, out: str) -> None:
-    """`bundles` are the globals of that file, and `source` is a zip of all files."""
+    """Writes the bundles into `out`. `bundles` are the globals of bundles.py, and `source` is a zip of all files."""
     with zipfile.ZipFile(source) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
     imported, answers = bundles["IMPORTED"], dict[int, str]()

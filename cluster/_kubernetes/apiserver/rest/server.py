@@ -274,7 +274,7 @@ class HttpsServer:
         return running
 
     async def run(self, on_listening: Callable[[], None] = lambda: None, listener: socket.socket | None = None) -> None:
-        """Until `stop`; OSError when the address is in use. A `listener` is bound to that address already."""
+        """Serves until `stop`. Raises OSError if the address is in use. A `listener` is bound to it already."""
         server = _HttpServer(
             self._serve,
             keepalive_timeout=IDLE_TIMEOUT,

@@ -29,7 +29,10 @@ _PING = 0
 
 
 class Link:
-    """`on_message` gets what is no answer. Use it on one event loop; only `peek` is for any thread."""
+    """A connection to the simulation, for one event loop. `on_message` gets what is no answer.
+
+    Only `peek` may be called from any thread.
+    """
 
     def __init__(self, layout: Layout, on_message: Callable[[Message], None]) -> None:
         self.protocol = FrameProtocol(self._receive, self._lost)

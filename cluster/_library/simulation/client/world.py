@@ -25,7 +25,7 @@ from cluster._world.proc.world import ProcWorld
 
 
 class SimulatedWorld(ProcWorld):
-    """It sends the supervisor's operations to the simulation. Tasks that use it have to be `in_cluster_time`."""
+    """A world that sends the supervisor's operations to the simulation. Its tasks must be `in_cluster_time`."""
 
     def __init__(self, directory: Path | str) -> None:
         super().__init__(directory)
@@ -48,7 +48,7 @@ class SimulatedWorld(ProcWorld):
         return world
 
     async def close(self) -> None:
-        """Its hosts leave with the connection."""
+        """Closes the connection, which ends this world's hosts."""
         self._buses.clear()
         self.link.close()
 

@@ -20,7 +20,7 @@ HOST = "kubectl"
 
 
 class Balancer:
-    """It stays with one apiserver until that fails. `forget` gets the number of each request that is over."""
+    """Sends requests to one apiserver until that fails. `forget` gets the number of each request that is over."""
 
     def __init__(
         self,

@@ -23,7 +23,7 @@ from cluster._world.proc.syscalls import close_all_but
 INTERVAL = 60.0
 """Simulated seconds between two copies."""
 KEPT = 2
-"""With two, there is one at most two minutes before the present and at least one minute before it."""
+"""Two checkpoints ensure that one lies between one and two minutes before the present."""
 
 Order = Mapping[str, Any]
 
@@ -37,7 +37,7 @@ class _Copy:
 
 
 class Checkpoints:
-    """`kept_open` are the descriptors that a copy needs."""
+    """The waiting copies of this process. `kept_open` are the descriptors that a copy needs."""
 
     def __init__(self, root: Path, kept_open: Collection[int]) -> None:
         self._root = root

@@ -126,7 +126,7 @@ class ControlServer:
         return connection.protocol
 
     def close(self) -> None:
-        """From now on nothing reaches the simulation, also not the end of a connection."""
+        """Stops serving. Nothing reaches the simulation afterwards, not even the end of a connection."""
         self.is_over = True
         self._healer.stop()
 

@@ -81,7 +81,7 @@ class _Answers(asyncio.Transport):
 
 
 class InProcessServer(ControlServer):
-    """`facts` and `go_back` are as for `Owner`."""
+    """The server, on its programs' event loop. `facts` and `go_back` are as for `Owner`."""
 
     def __init__(
         self,

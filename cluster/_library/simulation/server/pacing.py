@@ -47,7 +47,7 @@ class Follower:
 
 @dataclass(slots=True)
 class Pace:
-    """`speed` is in simulated seconds for each real one, and may be infinite. It is kept while `is_stopped`."""
+    """How the time passes. `speed` is in simulated seconds for each real one, may be infinite, and outlasts a stop."""
 
     speed: float = 1.0
     is_stopped: bool = True

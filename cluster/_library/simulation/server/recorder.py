@@ -110,7 +110,7 @@ class Recorder:
             os.replace(path, f"{path}.1")
 
     def close_files(self) -> None:
-        """They are opened again when there is something to write."""
+        """Closes the files, which are opened again when there is something to write."""
         self.flush()
         for journal in self._journals.values():
             journal.close()

@@ -45,7 +45,9 @@ Operation = Callable[[Program, Message], Awaitable[Any]]
 
 
 class Simulation:
-    """`outputs` are the messages for programs, and `records` the new ones of the journal. The caller empties both."""
+    """A simulated world that programs reach through inputs.
+
+    `outputs` are the messages for programs, and `records` the new ones of the journal. The caller empties both."""
 
     def __init__(self, seed: int) -> None:
         world = self.world = SimWorld(seed, keep_records=False, tolerate_exits=True)

@@ -14,7 +14,7 @@ MESSAGE, DECISIONS, SECONDS = "message", "decision", "seconds"
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """It ends at `until` at the latest. `wanted` chooses among the messages, or the hosts that decide."""
+    """A step of the time, which ends at `until` at the latest. `wanted` chooses messages, or hosts that decide."""
 
     to: str
     until: float

@@ -41,7 +41,7 @@ class Timeline:
         return self._record()
 
     def advance(self, until: float) -> Sequence[Record]:
-        """As `Simulation.advance`. Returns the new records."""
+        """Advances the simulation, and returns the new records."""
         self.simulation.advance(until)
         return self._record()
 

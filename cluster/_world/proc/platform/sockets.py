@@ -14,7 +14,7 @@ if sys.platform == "darwin":
 else:
     TCP_KEEPIDLE = socket.TCP_KEEPIDLE
 _SOL_LOCAL, _LOCAL_PEERPID = 0, 2
-"""From <sys/un.h> of macOS. Python has no names for them."""
+"""The constants of <sys/un.h> on macOS, for which Python has no names."""
 _BUFFER_BYTES = 256 << 10
 
 
