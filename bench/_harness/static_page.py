@@ -72,11 +72,22 @@ def _lesson_speed(browser: Browser, name: str) -> float:
     return float(speed)
 
 
+def _answer_to_a_click(browser: Browser) -> float:
+    """Returns the milliseconds from a click on Stop until the page shows that a cluster at full speed has stopped."""
+    browser.type("#time-speed", "max")
+    browser.until("document.querySelector('#time-stop')")
+    time.sleep(1.0)
+    began = time.perf_counter()
+    browser.until("!document.querySelector('#time-stop').click()")
+    browser.until("document.querySelector('#time-run')")
+    return 1000 * (time.perf_counter() - began)
+
+
 def rows(rounds: int) -> list[Row]:
     from cluster._entrances.browser.lessons import LESSONS
     from cluster._entrances.browser.site import fetch_pyodide, write_site
 
-    firsts, empties, sizes, speeds = [], [], [], []
+    firsts, empties, sizes, speeds, clicks = [], [], [], [], []
     with tempfile.TemporaryDirectory() as name, served(folder := Path(name)) as server:
         write_site(folder / "site")
         fetch_pyodide(folder)
@@ -89,9 +100,11 @@ def rows(rounds: int) -> list[Row]:
                 browser.size(1366, 768)
                 firsts.append(browser.open(f"{server.address}/site/", FIRST_PICTURE))
                 speeds.append(min(_lesson_speed(browser, lesson) for lesson in LESSONS))
+                clicks.append(_answer_to_a_click(browser))
             sizes.append(sum(server.sent.values()) / 1e6)
     return [
         row("ui", "ui --static: download, with the three lessons", sizes, "MB"),
         against("ui", "ui --static: until the first picture", firsts, empties, "s", "peer: an empty Pyodide"),
         row("ui", "ui --static: the slowest lesson at full speed", speeds, "x real time"),
+        row("ui", "ui --static: a click at full speed is answered", clicks, "ms"),
     ]

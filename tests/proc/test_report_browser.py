@@ -250,6 +250,41 @@ def test_a_click_on_a_lost_message_shows_its_fault(browser: Browser, pages: Path
     assert browser.ask("capstan.SpaceTime.chosen") >= 0
 
 
+def test_spacing_by_order_spreads_an_election_over_the_picture(browser: Browser, pages: Path) -> None:
+    browser.open(pages / "store.html", READY)
+    show(browser, "#spacetime-canvas")
+    width_of_a_vote = """(() => {
+        const { SpaceTime, View } = capstan, m = SpaceTime.m, kind = SpaceTime.head.kinds.indexOf("raft.vote");
+        const vote = m.kind.findLastIndex((each, i) => each === kind && m.took[i] > 0);
+        View.set(m.sent[vote] / 1e6 - 0.05, m.sent[vote] / 1e6 + 0.005);
+        const [left, , right] = SpaceTime.ends(SpaceTime.panel, vote);
+        return right - left;
+    })()"""
+    browser.ask(width_of_a_vote)
+    browser.settle()
+    by_time = browser.ask(width_of_a_vote)
+    browser.ask("document.querySelector('#spacetime-order').click()")
+    browser.settle()
+    assert browser.ask(width_of_a_vote) > 2 * by_time > 0
+
+
+def test_the_map_shows_a_failover(browser: Browser, pages: Path) -> None:
+    run = cluster_run()
+    outage = run.strikes[0]
+    browser.open(pages / "cluster.html", READY)
+    show(browser, ".map")
+
+    def card(time: float) -> str:
+        slide(browser, time / run.meta.seconds)
+        return str(browser.ask(f"document.querySelector('.map [data-name={outage.targets[0]}]').innerText"))
+
+    before, unnoticed, noticed = card(outage.since - 0.1), card(outage.since + 1.5), card(outage.since + 4)
+    assert "log-agent-" in before
+    assert "gone" not in before
+    assert [text for text in ("API: Ready", "in truth: off", "NotReady in", "gone") if text not in unnoticed] == []
+    assert [text for text in ("taint unreachable:NoExecute", "evicted in") if text not in noticed] == []
+
+
 def test_the_details_of_a_vote_have_its_term_its_answer_and_its_body(browser: Browser, tmp_path: Path) -> None:
     vote = (1.0, 1, "store-0", 1, "send", "raft.vote-reply", "store-1", 1, 0, 4, 7, False)
     run = replace(store_run(), records=(vote,), strikes=())

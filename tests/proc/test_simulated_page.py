@@ -83,7 +83,7 @@ def test_the_projector_shows_pods_timers_and_votes_in_large_type(tmp_path):
         tab.key("c")
         until(lambda: shell.control("status")["rules"])
         shell.run("time", "step", "--kind", "raft.prevote")
-        tab.sees(".map-tally", "1 of 3 votes")
+        tab.sees(".map-tally", "votes: 1, needs 2")
         tab.until("document.querySelector('canvas').dataset.kinds.includes('raft.prevote')")
         tab.sees(".projector aside", "Minority")
         assert (tab.ask(SMALLEST_TEXT), tab.ask(CUT_OFF)) == (16, [])

@@ -92,6 +92,7 @@ def test_a_packaged_chart_is_known_by_its_contents():
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on PATH")
 def test_a_chart_whose_subchart_renders_no_workload_is_unread():
     write("all/Chart.yaml", "apiVersion: v2\nname: all\nversion: 1.0.0\n")
     write("all/templates/a.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\n")

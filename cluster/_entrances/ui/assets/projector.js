@@ -18,6 +18,7 @@ function justHappened() {
   return [shown().latest, ...worded].filter(Boolean).reduce((one, other) => (other.time >= one.time ? other : one), { time: -1, text: shown().headline?.text });
 }
 
+const ago = (seconds) => (seconds < 0.0005 ? "Just now" : `${seconds.toFixed(seconds < 1 ? 3 : seconds < 20 ? 1 : 0)} s ago`);
 const capital = (text = "") => text.replace(/^(over|[a-z]+ )/, (word) => word[0].toUpperCase() + word.slice(1));
 
 function changeSpeed(by) {
@@ -86,7 +87,7 @@ export class Projector extends Component {
     const error = model.notice?.tone === "fail" ? model.notice.text : problem;
     const speed = model.live.time && (model.live.time.stopped ? "stopped" : model.live.time.speed === "max" ? "fastest" : `${model.live.time.speed} ×`);
     return html`<main class="projector">
-      <p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${clock(time)}</span> `}<bdi>${capital(text)}</bdi>`}</p>
+      <p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${ago(now() - time)}:</span> `}<bdi>${capital(text)}</bdi>`}</p>
       <${LiveMap} room=${innerHeight - AROUND_THE_MAP} />
       <aside>${all("member/").length > 0 && html`<section><b>Raft's logs: the term of each entry</b><${RaftLogs} /></section>`}
         ${sides.filter((side) => side.title).slice(-MOST_SIDES).map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}</aside>

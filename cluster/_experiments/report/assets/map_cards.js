@@ -47,7 +47,7 @@ const MapCards = {
     const { granted, refused, voters } = tally;
     const text = "✓".repeat(granted) + "✕".repeat(refused) + "?".repeat(Math.max(0, voters - granted - refused));
     this.add(line, "span", "map-votes", text);
-    this.add(line.previousSibling, "span", "map-tally", `${granted} of ${voters} votes`);
+    this.add(line.previousSibling, "span", "map-tally", `votes: ${granted}, needs ${Math.floor(voters / 2) + 1}`);
   },
 
   processes(line, { processes, zone, shade, node }) {
@@ -101,8 +101,8 @@ const MapCards = {
     for (const pod of ranked.slice(shown, shown + this.MOST_SHAPES)) this.shape(rest, pod, pod.state);
   },
 
-  legend(parent, { workloads = [], waiting = [] }) {
-    const key = JSON.stringify([workloads, waiting.slice(0, 4), waiting.length]);
+  legend(parent, { workloads = [], waiting = [], showsTruth }) {
+    const key = JSON.stringify([workloads, waiting.slice(0, 4), waiting.length, showsTruth]);
     if (parent.drawn === key) return;
     parent.drawn = key;
     parent.replaceChildren();
@@ -111,9 +111,11 @@ const MapCards = {
       this.shape(item, workload);
       item.append(`${workload.kind} ${workload.name}`);
     }
-    if (!waiting.length) return;
-    this.add(parent, "b", "", "Without a node:");
+    if (waiting.length) this.add(parent, "b", "", "Without a node:");
     for (const pod of waiting.slice(0, 3)) this.pod(parent, pod);
     if (waiting.length > 3) this.add(parent, "span", "", `and ${waiting.length - 3} more`);
+    if (showsTruth === undefined) return; // there are no nodes, and so no room for a legend
+    const signs = this.add(parent, "span", "map-signs", "★ leads");
+    if (showsTruth) this.add(signs, "span", "map-key", "the truth, unknown to the API");
   },
 };

@@ -11,7 +11,7 @@ const MapModel = {
   SHAPES: { Deployment: "circle", ReplicaSet: "circle", DaemonSet: "square", StatefulSet: "diamond", Job: "triangle" },
   OUTCOMES: { election: "calls an election", quorum: "steps down", lease: "stops leading", takeover: "may take over", "node-grace": "NotReady", toleration: "evicted" },
 
-  // Adds `node`, `pods` and `timers` to each machine. Returns the workloads, and the pods that have no node.
+  // Adds `node`, `pods` and `timers` to each machine. Returns what the legend shows.
   // `cut(a, b)` says whether no message gets from one machine to another. With `concealed`, only the API's view is shown.
   furnish(machines, { time, nodes, pods, timers, cut, concealed }) {
     const workloads = this.workloads(pods);
@@ -30,7 +30,9 @@ const MapModel = {
       machine.pods = own.map((pod) => this.pod(pod, workloads, truth, evictions.get(pod.key))).sort((a, b) => a.key.localeCompare(b.key));
       machine.lacks = [...workloads.values()].filter(({ id, kind }) => kind === "DaemonSet" && !own.some((pod) => this.workloadOf(pod) === id));
     }
-    return { workloads: [...workloads.values()], waiting: (podsOn.get("") || []).map((pod) => this.pod(pod, workloads, "")) };
+    const waiting = (podsOn.get("") || []).map((pod) => this.pod(pod, workloads, ""));
+    const showsTruth = nodes.size ? machines.some(({ node }) => node?.truth) : undefined;
+    return { workloads: [...workloads.values()], waiting, showsTruth };
   },
 
   group(items, keyOf) {
@@ -90,7 +92,7 @@ const MapModel = {
     const left = Math.max(0, due - time);
     const component = name === "lease" || name === "takeover" ? `${MapCards.label(host)} ` : "";
     const outcome = votes ? "tries again" : this.OUTCOMES[name];
-    const text = `${component}${outcome}${left ? ` in ${left.toFixed(left < 2 ? 2 : left < 20 ? 1 : 0)} s` : ""}`;
+    const text = `${component}${outcome}${left ? ` in ${left.toFixed(left < 2 ? 2 : left < 20 ? 1 : 0)} s` : " soon"}`;
     const tally = votes && { granted: Object.values(votes).filter(Boolean).length, refused: Object.values(votes).filter((vote) => !vote).length, voters };
     return { ...timer, left, text, tally, share: all > 0 ? Math.min(1, left / all) : 0, rank: component ? 1 : 0 };
   },

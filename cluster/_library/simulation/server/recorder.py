@@ -23,6 +23,8 @@ FOLDERS = ("journal", "log", "reasons")
 JOURNAL_FILE_BYTES = 8_000_000
 _OF_MESSAGES = frozenset((SEND, DELIVER, DROP, RAFT))
 _BATCH = 256
+_HEADER_BYTES = {0xDC: 3, 0xDD: 5}
+"""The length of the header of a long array in msgpack, by its first byte."""
 _MOST_UNWRITTEN = 1000
 """Records. The more memory they pass through, the less of it stays shared with the checkpoints."""
 
@@ -43,12 +45,13 @@ class Recorder:
 
     def digest(self) -> str:
         """Returns the digest of all records so far, which does not depend on how they were handed over."""
-        whole = self._hash.copy()
-        whole.update(pack(self._undigested))
-        return whole.hexdigest()
+        self._digest_waiting()
+        return self._hash.hexdigest()
 
     def add(self, records: Sequence[Record]) -> None:
-        self._add_to_digest(records)
+        self._undigested += records
+        if len(self._undigested) >= _BATCH:
+            self._digest_waiting()
         journals, boots = self._journals, self._boots
         for record in records:
             if record[3] > boots.get(record[2], -1):
@@ -61,13 +64,11 @@ class Recorder:
         if self._unwritten > _MOST_UNWRITTEN:
             self.flush()
 
-    def _add_to_digest(self, records: Sequence[Record]) -> None:
-        waiting = self._undigested
-        waiting += records
-        whole = len(waiting) - len(waiting) % _BATCH
-        for at in range(0, whole, _BATCH):
-            self._hash.update(pack(waiting[at : at + _BATCH]))
-        del waiting[:whole]
+    def _digest_waiting(self) -> None:
+        """Packs the records as one array, which is faster, and leaves out its header, which has their number."""
+        packed = pack(self._undigested)
+        self._hash.update(memoryview(packed)[_HEADER_BYTES.get(packed[0], 1) :])
+        self._undigested.clear()
 
     def _begin_boot(self, host: str, boot: int) -> None:
         if earlier := self._journals.get(host):
