@@ -11,6 +11,7 @@ timeline:
 - await: node worker-1 is NotReady
 - wait: 500ms
 - say: worker-1 is off and NotReady. Next, a DaemonSet is created. How many pods will it get, and where?
+- wait: 100ms
 - apply:
     object:
       apiVersion: apps/v1
@@ -23,6 +24,7 @@ timeline:
           spec: {containers: [{name: agent, image: nginx}]}
 - wait: 2s
 - say: It has a pod on each of the two Ready nodes. It leaves out worker-1, and no other node gets a pod in its place. What happens when worker-1 returns?
+- wait: 100ms
 - heal:
 - await: node worker-1 is Ready
 - wait: 2s

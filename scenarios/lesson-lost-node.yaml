@@ -29,6 +29,7 @@ timeline:
   within: 30s
 - wait: 500ms
 - say: The new pod came only after the node's grace period and the pod's toleration. The old pod stays Terminating, because only its kubelet could confirm that it has stopped. What happens when the machine returns?
+- wait: 100ms
 - heal:
 - await: node worker-1 is Ready
 - wait: 2s

@@ -17,6 +17,7 @@ timeline:
   within: 10s
 - wait: 3s
 - say: A member of the majority has won the election, and the old leader has stepped down. It still has entries that no other member has. What happens to them when the cut heals?
+- wait: 100ms
 - heal:
 - wait: 3s
 - say: The new leader has overwritten them. No client was promised those writes, so nothing that was acknowledged is lost.

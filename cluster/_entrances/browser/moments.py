@@ -9,6 +9,7 @@ import base64
 import json
 import re
 import zlib
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
@@ -58,8 +59,13 @@ class Moment:
         return [*self.files.items(), *((each.name, each.text) for each in self.inputs if each.kind == FILE)]
 
     def code(self) -> list[tuple[str, str]]:
-        """Returns the name and the text of each version of a Python file."""
-        return list(dict.fromkeys(file for file in self.all_files() if file[0].endswith(".py")))
+        """Returns a title and the text of each version of a Python file."""
+        versions, counts = [], Counter[str]()
+        for name, text in dict.fromkeys(self.all_files()):
+            if name.endswith(".py"):
+                counts[name] += 1
+                versions.append((name if counts[name] == 1 else f"{name}, version {counts[name]}", text))
+        return versions
 
 
 def check_file_name(name: str) -> None:

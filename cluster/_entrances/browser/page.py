@@ -52,6 +52,7 @@ class Page:
         """The time at which the outcome that was left behind has parted from the present one, and its end."""
         self._transcript = ""
         self._warning = ""
+        self._is_stepping = False
         self._tasks: set[asyncio.Task[Any]] = set()
         self._own: Mapping[str, Callable[[Body], Awaitable[Any]]] = {
             "open": self._open,
@@ -126,6 +127,8 @@ class Page:
             return await self.player.submit(Input(0.0, CLICK, operation, body=given))
         if (operation, body.id) == ("time", "save"):
             return await self._save_scenario()
+        if (operation, body.id, body.text) == ("time", "back", ""):
+            self._refuse_undoing_a_lesson()
         if operation == "time":
             return await self.player.operations.changing[operation](body)
         if operation == "log" and body.id.startswith("Pod/"):
@@ -133,6 +136,11 @@ class Page:
         if operation not in _READING:
             raise UsageError("this needs an installed Capstan, and a browser cannot do it")
         return await self.player.operations.reading[operation](body)
+
+    def _refuse_undoing_a_lesson(self) -> None:
+        """The lesson would repeat its fault in the very instant to which the cluster returns."""
+        if (lesson := self.player.lesson) is not None and not lesson.is_changed:
+            raise UsageError("you have made no fault to undo", remedy="type `time back 1s` to go back in the lesson")
 
     async def _save_scenario(self) -> dict[str, Any]:
         async with Session.at(self.player.layout.root, observer=True, time="real") as session:
@@ -187,12 +195,26 @@ class Page:
             self.player.run(1.0)
             self._write(f"cluster {NAME!r} is up: simulated with seed {self.player.seed}\n")
             return 0
+        if self._is_stepping and words[:2] != ["time", "stop"]:
+            raise UsageError("`time step` still runs", remedy="wait for it, or type `time stop`")
+        if words == ["time", "back"]:
+            self._refuse_undoing_a_lesson()
+        if words[:2] == ["time", "step"]:
+            return await self._step(words)
         if not prompt.is_input(words):
             return await self._spawn(prompt.run_command(words, self._write)) if words else 0
         if self.player.runs_command:
             raise UsageError("another command still runs", remedy="wait for it, or press Interrupt")
         status = await self.player.submit(Input(0.0, COMMAND, text=line))
         return 130 if status is None else int(status)
+
+    async def _step(self, words: list[str]) -> int:
+        self._is_stepping = True
+        try:
+            status: int = await self._spawn(prompt.run_command(words, self._write))
+        finally:
+            self._is_stepping = False
+        return status
 
     async def _save_file(self, body: Body) -> dict[str, str]:
         moments.check_file_name(body.name)

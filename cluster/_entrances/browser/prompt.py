@@ -35,6 +35,8 @@ def words_of(line: str) -> list[str]:
         words = shlex.split(line.strip().removeprefix("$ "), comments=True)
     except ValueError as error:
         raise UsageError(str(error).lower(), place=line[:80]) from None
+    if operator := next((word for word in words if word in ("|", ">", "&&", ";")), ""):
+        raise UsageError(f"this prompt is no shell, and has no {operator}", remedy="type one command alone")
     for program in _PROGRAMS:
         words = words[len(program) :] if words[: len(program)] == program else words
     if words and words[0] not in (*REACHING, *LOOKING, "up", "down"):

@@ -42,7 +42,7 @@ from cluster._world.proc.journal import journal_files, read_one
 from cluster._world.proc.journal_tail import JournalTail
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import read_latest
-from cluster._world.proc.supervisor.control_protocol import STATES
+from cluster._world.proc.supervisor.control_protocol import STATES, call_blocking
 from cluster._world.rpc import Rpc
 from store.client.client import StoreClient
 
@@ -308,7 +308,10 @@ class Connection:
     async def _read_time(self) -> float:
         if not self.session.is_simulated:
             return self.world.time()
-        facts = await TimeControl(self.session).facts()
+        if self._is_repeated:  # an answer on the session's own link would fire its timers before those of others
+            facts = call_blocking(self.world.layout.control, "time")
+        else:
+            facts = await TimeControl(self.session).facts()
         self.time = cluster_time.shown(state_of(facts), has_other=facts["other"] is not None)
         return float(facts["now"])
 

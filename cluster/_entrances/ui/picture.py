@@ -196,6 +196,8 @@ class Picture:
                 self._messages[record[6], record[2], event] += 1
             elif event in ("role", "log") and record[2] in self._members:
                 self.member(now, record[2], **record[5])
+                if event == "role":
+                    self.take_latest(record)
             elif event in TIMER_EVENTS:
                 self.take_timer(record)
             elif event == DECISION:
@@ -213,8 +215,8 @@ class Picture:
         self.take_latest(record)
 
     def take_latest(self, decision: Record) -> None:
-        """Keeps the newest decision. It is put into words only when it is shown, since they come by the thousand."""
-        if not self.concealed and (self._latest is None or decision[:2] > self._latest[:2]):
+        """Keeps the newest decision or role. It is worded only when it is shown, since they come by the thousand."""
+        if not self.concealed and (self._latest is None or _recency(decision) > _recency(self._latest)):
             self._latest, self.outdated = decision, True
 
     def count_traffic(self, seconds: float) -> None:
@@ -279,7 +281,7 @@ class Picture:
 
     def _derive(self) -> None:
         if (latest := self._latest) is not None and latest is not self._worded:
-            self._worded, text = latest, f"{latest[2]} {describe(DECISION, latest[5])}"
+            self._worded, text = latest, f"{latest[2]} {describe(latest[4], latest[5])}"
             self.put("latest", {"time": latest[0], "text": text[:MAX_TEXT]})
         members = self.members()
         for name, member in members.items():
@@ -332,3 +334,10 @@ class Picture:
 
 def _leads(member: str, term: int) -> str:
     return f"{member} leads the store in term {term}"
+
+
+def _recency(record: Record) -> tuple[float, int, int]:
+    """Within one instant, an action says more than the role that it leads to, and that more than a wait."""
+    if record[4] != DECISION:
+        return record[0], 1, record[1]
+    return record[0], 0 if record[5]["waits"] else 2, record[1]

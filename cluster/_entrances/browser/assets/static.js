@@ -46,6 +46,7 @@ async function keepFiles() {
 
 async function open(agreed = false) {
   own.code = null;
+  if (link) update({ notice: null });
   try {
     own.code = (await ask("open", { text: link, on: agreed })).code;
   } catch (error) {

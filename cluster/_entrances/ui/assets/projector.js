@@ -29,6 +29,7 @@ function changeSpeed(by) {
 function cutLeader() {
   const leader = shown()[`member/${shown().headline?.leader}`]?.machine;
   if (leader) strike({ entry: { isolate: leader, for: "1h" } });
+  else update({ notice: { tone: "fail", text: "The store has no leader that could be cut off." } });
 }
 
 // [key, its name on the screen, what it does, the function]

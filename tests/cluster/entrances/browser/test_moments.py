@@ -26,7 +26,7 @@ def test_a_link_gives_the_moment_back_with_its_exact_times_and_every_version_of_
     )
     moment = Moment(("--seed", "3"), {"node.py": "first", "web.yaml": "ü"}, inputs, 2 / 3, "digest", "release")
     assert read_link(link_of(moment)) == moment
-    assert moment.code() == [("node.py", "first"), ("node.py", "second")]
+    assert moment.code() == [("node.py", "first"), ("node.py, version 2", "second")]
 
 
 @pytest.mark.parametrize(

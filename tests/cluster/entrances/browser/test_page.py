@@ -1,5 +1,8 @@
 """The page without a server, in this Python. tests/proc/test_static_page.py has it in a browser."""
 
+import random
+import time  # noqa: TID251  (the page runs in real time, which a test makes stall)
+
 import pytest
 
 from cluster._entrances.browser.moments import COMMAND, Input, Moment, link_of, read_link
@@ -97,9 +100,34 @@ def test_the_lesson_on_a_partition_says_what_is_so(tab):
     state = next(stops)
     assert (state[new]["role"], state[new]["term"], state[old]["term"]) == ("leader", 2, 1)
     assert state[old]["role"] != "leader"
+    assert having(state, "fault/")  # the question is about the heal
+    assert "no fault to undo" in tab.attempt("time", id="back")["error"]
     assert state[old]["last"] >= state[new]["terms"][-1][0]
     state = next(stops)
     assert state[old]["terms"] == state[new]["terms"]
+
+
+def test_a_link_repeats_a_lesson_on_a_computer_that_stalls(tab, monkeypatch):
+    stops = stops_of(tab, "lesson-partition")
+    next(stops), next(stops)
+    link, real, stalls, rng = tab.ask("link")["link"], time.monotonic, [0.0], random.Random(0)
+
+    def stalling():
+        stalls[0] += 0.05 * (rng.random() < 0.02)
+        return real() + stalls[0]
+
+    monkeypatch.setattr(time, "monotonic", stalling)
+    monkeypatch.setattr("tests.cluster.entrances.browser.tab.PATIENCE", 1000)
+    tab.ask("open", text=link)
+    assert tab.time()["digest"] == read_link(link).digest
+
+
+def test_a_step_is_not_cut_short_by_the_next_command(tab):
+    tab.type("time stop")
+    since, step = tab.time()["time"], tab.begin("type", text="time step 5s")
+    assert "still runs" in tab.type("time step 1s", status=2)
+    tab.until(step.done)
+    assert tab.time()["time"] == pytest.approx(since + 5)
 
 
 def placed(state):
