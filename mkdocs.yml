@@ -88,6 +88,7 @@ nav:
           - reference/chaos-tools.md
       - Faults and verdicts:
           - reference/faults.md
+          - reference/machines.md
           - reference/resources.md
           - reference/runs.md
           - reference/data.md

@@ -49,6 +49,7 @@ MAX_FILE, MAX_FUNCTION = 800, 100
 """Lines. Only the absurd is refused: a file has one job, and is split when it has two."""
 
 GROUND = (
+    "cluster._base.node_hosts",
     "cluster._base.added_hosts",
     "cluster._base.cluster_names",
     "cluster._base.formats",
@@ -196,6 +197,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.timers": ("cluster._base.config", "cluster._base.errors", "cluster._base.units"),
     "cluster._base.timer_support": ("cluster._base.config", "cluster._base.errors", "cluster._base.timers"),
     "cluster._base.cluster_names": ("cluster._base.errors",),
+    "cluster._base.node_hosts": (),
     "cluster._base.name_ranges": ("cluster._base.errors",),
     "cluster._world.wire": ("cluster._world.host",),
     "cluster._world": GROUND,
@@ -207,6 +209,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._world.stream": ("cluster._world.signs_of_life", *GROUND),
     "cluster._kubernetes.preloading": ("cluster._kubernetes.topology", *API, *GROUND),
     "cluster._kubernetes.topology": (
+        "cluster._base.node_hosts",
         "cluster._base.added_hosts",
         "cluster._base.cluster_names",
         "cluster._base.addresses",
@@ -217,8 +220,10 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.api": ("cluster._base.errors",),
     "cluster._kubernetes.api.kubelet_settings": ("cluster._base.errors", "cluster._base.units", *API),
+    "cluster._kubernetes.api.shutdown_settings": ("cluster._base.errors", "cluster._base.units", *API),
     "cluster._experiments.scenario": (
         "cluster._base.added_hosts",
+        "cluster._base.node_hosts",
         "cluster._base.address_plan",
         "cluster._world.container_rules",
         "cluster._world.power",
@@ -323,6 +328,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *GROUND,
     ),
     "cluster._experiments.why": (
+        "cluster._base.node_hosts",
         "cluster._experiments.history",
         "cluster._base.units",
         # It asks their pure cores why a node is left out, so that it has no second copy of their rules.
@@ -357,6 +363,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *API,
     ),
     "cluster._experiments.execution": (
+        "cluster._base.node_hosts",
         "cluster._own_hosts",
         "cluster._base.formats",
         "cluster._base.durable",
@@ -398,6 +405,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._experiments.execution.inspection": ("cluster._experiments.execution", *LIBRARY),
     "cluster._experiments.execution.nemesis.ambush": ("cluster._experiments.execution", *LIBRARY),
     "cluster._experiments.campaign": (
+        "cluster._base.node_hosts",
         "cluster._base.durable",
         "cluster._experiments.hunt",
         "cluster._base.compiled",
@@ -506,6 +514,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._entrances.browser": ("cluster._library", "cluster._entrances.ui", "cluster._entrances.cli", *LIBRARY),
     "cluster._entrances.ui": ("cluster._library", "cluster._entrances.gym", "cluster._survive", *LIBRARY),
     "store": TALK,
+    "nodes._kubelet.runtime_health": ("nodes._kubelet", "cluster._base.units", *REACH),
     "nodes._kubelet": ("nodes._network", "nodes._runtime", "cluster._containers.simulated", *REACH),
     "nodes._kubelet.https": (
         "nodes._kubelet",
@@ -661,7 +670,7 @@ SHELLS_BY_FOLDER = {
     "runner timeline await_tracker named_faults",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
     "cluster/_experiments/execution/nemesis": (
-        "store clock containers disk evictions machine node_stress objects power process workers"
+        "store clock containers disk evictions machine node_stress nodes objects power process workers"
     ),
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
@@ -681,8 +690,9 @@ SHELLS_BY_FOLDER = {
     "nodes/_cloud": "component",
     "nodes/_kubelet": (
         "component container_lifecycle context node_disks nodeagent pod_metrics pod_volumes pods podworker "
-        "port_forward pod_timers prober recovery resize status_manager checkpoints node_lease"
+        "port_forward pod_timers prober recovery resize status_manager checkpoints node_lease runtime_health shutdown"
     ),
+    "nodes/_kubelet/static_pods": "mirrors program",
     "nodes/_kubelet/eviction": "manager",
     "nodes/_kubelet/https": "pages",
     "nodes/_proxy": "lab_balancer component health packed programmer",

@@ -9,6 +9,7 @@ Second octet `subnet` (ClusterSpec.subnet) keeps clusters on one machine apart:
     127.S.1.(1+i)            worker-i; from i = 250 on the third octet goes up by one every 250;
                              from i = 3750 on it is the address .0 of the worker's range for pods, which no pod gets
     127.S.(16+i).0/24        pods of worker-i; from i = 224 on the second octet goes up by one every 224
+    127.S.(239-i).0/24       pods of master-i, if the masters are Nodes
     127.S.240.0/20           Services
 
 No cluster has the subnet 255:
@@ -108,10 +109,10 @@ def machine_ip(subnet: int, machine: str) -> str:
 
 
 def pod_cidr(subnet: int, machine: str) -> str:
-    """The range that worker `machine` gives its pods addresses from."""
+    """The range that the node `machine` gives its pods addresses from."""
     role, index = split_machine(machine)
-    if role != "worker":
-        raise UsageError(f"{machine!r} runs no pods", remedy="a worker, such as worker-0")
+    if role == "master":
+        index = POD_RANGES - 1 - index
     octet = (subnet - 1 + index // POD_RANGES) % 254 + 1
     return f"127.{octet}.{16 + index % POD_RANGES}.0/24"
 

@@ -194,6 +194,16 @@ class Timing:
     idle_store_probe: float = 0.0
     """While its member of the store delivers changes, an apiserver asks for that member's state only this often."""
 
+    runtime_grace: float = 30.0
+    """A kubelet gives up a container runtime that has not answered for this long. It asks six times as often."""
+    runtime_request_timeout: float = 120.0
+    pleg_threshold: float = 180.0
+    """After this long without a list of its containers, a kubelet names that too as a reason for not being ready."""
+    control_plane_probe: float = 10.0
+    """The period of the liveness probes of a master's programs. Their other times are in proportion."""
+
+    is_lenient: bool = True
+    """Whether the controllers forgive what Kubernetes' own do not (docs/reference/differences.md)."""
     is_lease_set: bool = False
     """Whether the user has set a timer of leader election (timers.py). Nothing lengthens or replaces the three then."""
 
@@ -219,7 +229,7 @@ class Timing:
             "resync": 30.0,
             "scheduler_backoff_start": 0.1,
         }
-        intervals = (f.name for f in dataclasses.fields(self) if f.name != "is_lease_set")
+        intervals = (f.name for f in dataclasses.fields(self) if not f.name.startswith("is_"))
         values: dict[str, Any] = {name: max(getattr(self, name) / factor, floor.get(name, 0.0)) for name in intervals}
         return dataclasses.replace(self, **values)
 
@@ -259,9 +269,12 @@ _KUBERNETES = Timing(
     volumes_in_use_update=10.0,
     scheduler_idle_backoff=0.1,
     store_retransmit=0.204,
+    is_lenient=False,
 )
 PROFILES: Mapping[str, Timing] = {"kubernetes": _KUBERNETES, "fast": Timing().scaled(_FAST)}
 MAX_MEMBERS, _MAX_WORKERS = 10, 5000
+WORKERS_BESIDE_MASTERS = 200
+"""Masters that are Nodes take the last ranges for pods (addresses.py), so their cluster has at most so many workers."""
 
 WORKER_CAPACITY: Mapping[str, str] = {"cpu": "4", "memory": "8Gi", "ephemeral-storage": "100Gi", "pods": "110"}
 UNSAFE_SYSCTLS = "net.*"
@@ -487,6 +500,10 @@ class ClusterSpec:
     """The timers that the user has set, by their names in timers.py. `timing` has their values already."""
     added: Mapping[str, AddedHosts] = field(default_factory=dict)
     """The hosts that run functions of the user's, by their kind. Their files have absolute paths."""
+    master_nodes: bool = False
+    """Whether the masters are Nodes too, as under kubeadm."""
+    kubelet: Mapping[str, Any] = field(default_factory=dict)
+    """Fields of a KubeletConfiguration for all nodes."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -521,10 +538,23 @@ class ClusterSpec:
         for holds, name, right in checks:
             if not holds:
                 raise UsageError(f"{name}={getattr(self, name)!r} is not possible", place="cluster", remedy=right)
-        if self.workers and self.pod_network == PRIVATE:  # raises if the last worker can have no address
-            self.addresses.machine_ip(f"worker-{max(self.worker_numbers, default=self.workers - 1)}")
+        self._check_nodes()
         for part in labs_in(self.replace):
             self._check_lab(part)
+
+    def _check_nodes(self) -> None:
+        if self.master_nodes and (self.federation is not None or self.member_ranges or self.only):
+            raise UsageError("only the masters of a single, whole cluster can be Nodes", place="--master-nodes")
+        if self.workers:
+            self.check_worker(f"worker-{max(self.worker_numbers, default=self.workers - 1)}")
+
+    def check_worker(self, worker: str) -> None:
+        """Raises UsageError if a worker of this name can have no address, or none for its pods."""
+        if self.pod_network == PRIVATE:
+            self.addresses.machine_ip(worker)
+        if self.master_nodes and int(worker.removeprefix("worker-")) >= WORKERS_BESIDE_MASTERS:
+            remedy = f"at most {WORKERS_BESIDE_MASTERS} workers, or masters that are no Nodes"
+            raise UsageError(f"the pods of {worker} would have the addresses of a master's", remedy=remedy)
 
     def _check_lab(self, part: str) -> None:
         if part not in LAB_PARTS:
@@ -582,6 +612,7 @@ _LATER_TIMES = (
     *("store_proposal_timeout", "store_write_timeout", "store_read_timeout", "store_health_timeout"),
     *("store_watch_retry", "store_reconnect_start", "store_reconnect_max"),
     *("balancer_check", "endpoint_reconcile", "kubelet_dial_timeout"),
+    *("runtime_grace", "runtime_request_timeout", "pleg_threshold", "control_plane_probe", "is_lenient"),
 )
 """Older clusters have not stored these. With the defaults, a fast one would lose nodes while it waits for its store."""
 

@@ -104,6 +104,14 @@ _PODS = {
     _LONGEST_RESTART: Timer(
         "crash_backoff_max", "The longest such back-off. It shortens the first one too, unless you set that.", "kubelet"
     ),
+    "runtime-grace-period": Timer("runtime_grace", "A node is not ready after this long without its runtime."),
+    "runtime-request-timeout": Timer(
+        "runtime_request_timeout", "A kubelet waits this long for its runtime.", "kubelet"
+    ),
+    "pleg-relist-threshold": Timer("pleg_threshold", "A kubelet calls its PLEG unhealthy after this long."),
+    "control-plane-probe-period": Timer(
+        "control_plane_probe", "A master's kubelet probes its programs this often. Their other times are in proportion."
+    ),
     "backoff-check-period": Timer(
         "pod_sync_retry", "A kubelet checks this often whether a back-off is over. With 0 it knows at once.", least=0
     ),

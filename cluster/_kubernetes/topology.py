@@ -33,6 +33,7 @@ from cluster._base.config import (
     default_pack,
     labs_in,
 )
+from cluster._base.node_hosts import CONTROL_PLANE_ROLE, NODE_COMPONENTS, host_on
 from cluster._base.timers import ELECTION, HEARTBEAT
 from cluster._world.host import Address
 from cluster._world.interface import Spec
@@ -68,6 +69,8 @@ MODULES = (
     "nodes._kubelet.component",
     "nodes._kubelet.https.listener",
     "nodes._kubelet.recovery",
+    "nodes._kubelet.shutdown",
+    "nodes._kubelet.static_pods.mirrors",
     "nodes._proxy.component",
     "nodes._proxy.health",
     "nodes._proxy.programmer",
@@ -163,6 +166,10 @@ def workers(spec: ClusterSpec) -> list[str]:
     return [f"worker-{i}" for i in spec.worker_numbers or range(spec.workers)]
 
 
+def nodes(spec: ClusterSpec) -> list[str]:
+    return [*(masters(spec) if spec.master_nodes else ()), *workers(spec)]
+
+
 def members(spec: ClusterSpec) -> tuple[Address, ...]:
     """Returns the names of the store's members. Those of an etcd outside of the cluster are not its hosts."""
     if spec.etcd is not None:
@@ -190,7 +197,7 @@ def placements(spec: ClusterSpec, folders: ClusterPaths | None = None) -> list[P
     ]
     for i in range(spec.masters):
         result += master_hosts(spec, i, folders)
-    for machine in workers(spec):
+    for machine in nodes(spec):
         result += worker_hosts(spec, machine, folders)
     result += balancer_hosts(spec, folders) + cloud_hosts(spec, folders)
     order = [*PORTS, *spec.added]
@@ -240,8 +247,8 @@ def _replaced_hosts(spec: ClusterSpec) -> list[Address]:
     for name, target in spec.replace.items():
         if target == UPSTREAM or name in labs_in(spec.replace):
             continue
-        machines = workers(spec) if name in ("kubelet", "proxy") else masters(spec)
-        found += [f"{name}-{split_machine(machine)[1]}" for machine in machines] if name in PORTS else [name]
+        machines = nodes(spec) if name in NODE_COMPONENTS else masters(spec)
+        found += [host_on(machine, name) for machine in machines] if name in PORTS else [name]
     return found
 
 
@@ -494,9 +501,21 @@ def _kubelet_paths(folders: ClusterPaths, machine: str, *, real: bool) -> dict[s
     return {**paths, "pki": folders.pki} if folders.pki else paths
 
 
+def _kubelet_choices(spec: ClusterSpec) -> dict[str, Any]:
+    """Returns the options of every kubelet that differ from their defaults."""
+    chosen: dict[str, Any] = {}
+    if spec.allowed_unsafe_sysctls != UNSAFE_SYSCTLS:
+        chosen["allowed_unsafe_sysctls"] = spec.allowed_unsafe_sysctls
+    if spec.cloud:
+        chosen["taints"] = (UNINITIALIZED,)
+    if spec.kubelet:
+        chosen["settings"] = dict(spec.kubelet)
+    return chosen
+
+
 def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None = None) -> list[Placement]:
-    """A worker's two hosts, and those that the user has added to it; also for a worker that joins a running cluster."""
-    _, i = split_machine(machine)
+    """A node's two hosts, and those that the user has added to a worker; also for one that joins a running cluster."""
+    role, i = split_machine(machine)
     timing = {each.name: getattr(spec.timing, each.name) for each in fields(spec.timing)}  # asdict is slow
     real = folders is not None and spec.runtime != "simulated"
     kubelet: dict[str, Any] = {
@@ -510,15 +529,14 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
         "cluster_dns": spec.addresses.dns_ip if real and spec.dns else "",
     }
-    if spec.allowed_unsafe_sysctls != UNSAFE_SYSCTLS:
-        kubelet["allowed_unsafe_sysctls"] = spec.allowed_unsafe_sysctls
+    kubelet |= _kubelet_choices(spec)
     if real and spec.pull:
         kubelet["images"]["pull"] = True
-    if spec.cloud:
-        kubelet["taints"] = (UNINITIALIZED,)
+    if role == "master":
+        kubelet |= _as_under_kubeadm(i, kubelet.get("taints", ()))
     if folders is not None:
         kubelet |= _kubelet_paths(folders, machine, real=real)
-    packed = folders is not None and spec.pack > 0
+    packed = folders is not None and spec.pack > 0 and role == "worker"
     if packed:
         kubelet["service_links"] = False  # a list of all Services for each start, which no simulated container reads
         kubelet["packed"] = True
@@ -533,7 +551,19 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
     }
     module = "packed" if packed and not spec.cloud else "component"  # the cloud asks each proxy for its health
     hosts = [
-        Placement(f"kubelet-{i}", machine, Spec("nodes._kubelet.component:run", kubelet)),
-        Placement(f"proxy-{i}", machine, Spec(f"nodes._proxy.{module}:run", proxy)),
+        Placement(host_on(machine, "kubelet"), machine, Spec("nodes._kubelet.component:run", kubelet)),
+        Placement(host_on(machine, "proxy"), machine, Spec(f"nodes._proxy.{module}:run", proxy)),
     ]
-    return [*_as_chosen(spec, hosts, folders), *(_added_hosts(spec, folders, {machine}) if spec.added else ())]
+    added = _added_hosts(spec, folders, {machine}) if spec.added and role == "worker" else []
+    return [*_as_chosen(spec, hosts, folders), *added]
+
+
+def _as_under_kubeadm(i: int, taints: tuple[Mapping[str, str], ...]) -> dict[str, Any]:
+    """Returns what the kubelet of master `i` has otherwise than a worker's."""
+    return {
+        "apiservers": (f"apiserver-{i}",),  # under kubeadm 1.34 it uses only its own machine's
+        "zone": "",
+        "first_labels": {CONTROL_PLANE_ROLE: "", "node.kubernetes.io/exclude-from-external-load-balancers": ""},
+        "taints": ({"key": CONTROL_PLANE_ROLE, "effect": "NoSchedule"}, *taints),
+        "has_static_pods": True,
+    }

@@ -400,11 +400,35 @@ class CloudFault(ApiFault):
     WAYS: ClassVar[tuple[str, ...]] = ("slow", "refuse", "lie")
 
 
+@dataclass(frozen=True)
+class NodeRule(Rule):
+    """A fault of the nodes `src`, which their kubelets apply (node_rules.py)."""
+
+    def matches_link(self, link: Link) -> bool:
+        return False
+
+
+@dataclass(frozen=True)
+class RuntimeFault(NodeRule):
+    """The container runtime is "down" or does "hang". Its containers go on."""
+
+    TYPE: ClassVar[str] = "runtime"
+    way: str = "down"
+
+
+@dataclass(frozen=True)
+class NodeShutdown(NodeRule):
+    """The machine is about to shut down. Its kubelet counts a hit once it has ended its pods."""
+
+    TYPE: ClassVar[str] = "shutdown"
+
+
+NODE_RULES = (RuntimeFault.TYPE, NodeShutdown.TYPE)
 RULES: Mapping[str, type[Rule]] = {
     kind.TYPE: kind
     for kind in (
         *(Partition, Delay, Loss, Duplicate, Reorder, Corrupt, Bandwidth, DropNth),
-        *(Reset, HalfOpen, KillAfter, DiskFault, ApiFault, CloudFault),
+        *(Reset, HalfOpen, KillAfter, DiskFault, ApiFault, CloudFault, RuntimeFault, NodeShutdown),
     )
 }
 

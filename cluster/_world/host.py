@@ -206,6 +206,33 @@ class Links(Protocol):
         """Call back after faults were installed, healed or expired: connections across a partition must be cut."""
 
 
+class Process(NamedTuple):
+    """The process of a host, which is "running", "paused" or "down"."""
+
+    state: str
+    boot: int
+
+
+async def _no_world(op: str, fields: Mapping[str, Any]) -> Any:
+    return {}
+
+
+@dataclass(frozen=True, slots=True)
+class Processes:
+    """The hosts of one machine, for a master's kubelet. `call` carries out an operation of `HeldFaults`."""
+
+    machine: str = ""
+    call: Callable[[str, Mapping[str, Any]], Awaitable[Any]] = _no_world
+
+    async def of_machine(self) -> dict[Address, Process]:
+        found = await self.call("processes", {"machine": self.machine})
+        return {name: Process(*fields) for name, fields in found.items()}
+
+    async def restart(self, name: Address, boot: int) -> None:
+        """Kills this boot of a host and starts the next. A host that is down stays down."""
+        await self.call("relaunch", {"name": name, "boot": boot})
+
+
 def power_of(running: Sequence[bool]) -> str:
     """Of a machine, by whether each of its hosts has a process."""
     return "on" if any(running) else "off" if running else "gone"
@@ -273,6 +300,7 @@ class Host:
     to stop saving or bundling messages, so that the fault meets those that it is aimed at."""
     unpack_shared: Callable[[bytes], Any] | None = None
     """Decodes the same bytes only once for all simulated hosts, so its result must never be changed."""
+    processes: Processes = Processes()
 
 
 Component = Callable[[Host], Awaitable[None]]

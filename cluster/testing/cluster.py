@@ -90,6 +90,7 @@ class Cluster(blocking.Cluster):
         if struck:
             await self.client.with_timeout(TIMEOUT).list("Node")
         nodes = (await cluster.context.shape()).hosts
-        await self._baseline.restore(TIMEOUT, {name for name in nodes if name.startswith("worker-")})
+        roles = ("worker-", "master-") if cluster.spec.master_nodes else "worker-"
+        await self._baseline.restore(TIMEOUT, {name for name in nodes if name.startswith(roles)})
         if struck:
             await wait_nodes_ready(self.client, list(cluster.context.workers), TIMEOUT)

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
+from cluster._base.node_hosts import host_on
 from cluster._world.host import Host
 from cluster._world.rpc import Request, Rpc
 from cluster._world.wire import pack, unpack
@@ -104,7 +105,7 @@ class Cloud:
                 await self._program()
 
     async def _check(self, node: str) -> None:
-        proxy, timeout = node.replace("worker-", "proxy-"), min(self._config.timing.request_timeout, 2.0)
+        proxy, timeout = host_on(node, "proxy"), min(self._config.timing.request_timeout, 2.0)
         try:
             serves = await self._rpc.call(proxy, "proxy.health", self._balancers.local_services(), timeout=timeout)
         except StatusError:

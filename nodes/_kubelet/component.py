@@ -11,7 +11,7 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from cluster._base.cluster_names import in_world
-from cluster._kubernetes.api import quantity
+from cluster._kubernetes.api import quantity, views
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
 from cluster._kubernetes.client.sharing import PartSharer
@@ -25,6 +25,7 @@ from nodes._kubelet.config import Config
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.eviction.manager import EvictionManager
 from nodes._kubelet.nodeagent import NodeAgent
+from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pod_metrics import PodMetricsReader
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.port_forward import PortForwarder
@@ -36,6 +37,7 @@ from nodes._runtime.simulated_load import no_simulated_load, simulated_load
 from nodes._runtime.stages import parse_stages
 
 if TYPE_CHECKING:
+    from nodes._kubelet.static_pods.mirrors import StaticPods
     from nodes._runtime.forked import ForkedRuntime
 
 __all__ = ["Config", "run"]
@@ -57,10 +59,18 @@ async def run(host: Host, config: Config) -> None:
         context = KubeletContext.of(host, config, client, runtime, group)
         pods = PodManager(context)
         evictions = EvictionManager(context, pods)
+        host.links.on_change(context.runtime_health.follow_rules)
+        context.runtime_health.follow_rules()
+        await context.runtime_health.wait_usable()  # Kubernetes' kubelet exits at its start until it has a runtime
         pods.adopt(await _open(host, runtime, pods, evictions))
         host.links.on_change(pods.follow_rules)
         epoch = forked.epoch() if forked else ""
         agent = NodeAgent(context, await boot_id(host, epoch))
+        if context.settings.shutdown:
+            from nodes._kubelet.shutdown import ShutdownManager
+
+            host.links.on_change(ShutdownManager(context, pods, agent.report_now).follow_rules)
+        static_pods = _static_pods(context) if config.has_static_pods else None
         KubeletServer(context, pods).register(rpc)
         PortForwarder(context, pods).register(rpc)
         if forked:
@@ -86,12 +96,37 @@ async def run(host: Host, config: Config) -> None:
         await node.wait_synced()  # pods are admitted by the Node's labels and taints
         mine = informers.add("Pod", fields=f"spec.nodeName={config.node}")
         await mine.wait_synced()
-        pods.observe_first_list(informers.cache.list("Pod"))
-        informers.cache.on_change("Pod", pods.observe)
+        _follow_pods(context, informers, pods, static_pods)
         await pods.remove_orphans()
         await agent.wait_registered()
         group.create_task(evictions.run())
         await context.disks.run()
+
+
+def _static_pods(context: KubeletContext) -> StaticPods:
+    from nodes._kubelet.static_pods.mirrors import StaticPods
+
+    static_pods = StaticPods(context)
+    context.spawn(static_pods.relist())
+    return static_pods
+
+
+def _follow_pods(context: KubeletContext, informers: InformerSet, pods: PodManager, static: StaticPods | None) -> None:
+    """Hands the node's pods and their later changes to the pod manager, and mirror pods to the static pods."""
+    listed = informers.cache.list("Pod")
+    if static is None:
+        pods.observe_first_list(listed)
+        informers.cache.on_change("Pod", pods.observe)
+        return
+
+    def observe(old: Object | None, new: Object | None) -> None:
+        (static.observe if views.is_mirror_pod(new or old or {}) else pods.observe)(old, new)
+
+    pods.observe_first_list(pod for pod in listed if not views.is_mirror_pod(pod))
+    for mirror in filter(views.is_mirror_pod, listed):
+        static.observe(None, mirror)
+    informers.cache.on_change("Pod", observe)
+    context.spawn(static.keep_mirrors())
 
 
 def _forked_runtime(host: Host, config: Config) -> ForkedRuntime:

@@ -48,6 +48,9 @@ class Config:
     """The folder of the cluster's certificates. With it the kubelet serves HTTPS."""
     settings: dict[str, Any] = field(default_factory=dict)
     """Fields of a KubeletConfiguration, which `cluster/_kubernetes/api/kubelet_settings.py` reads."""
+    first_labels: dict[str, str] = field(default_factory=dict)
+    """Like the `taints`, and unlike the `labels`, these are given only to a Node that is new."""
+    has_static_pods: bool = False
 
     def __post_init__(self) -> None:
         if not self.version:

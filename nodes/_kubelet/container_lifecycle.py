@@ -248,6 +248,8 @@ class ContainerStopper:
         self._context = context
         self._worker = worker
         self._events: dict[str, asyncio.Event] = {}
+        self._delays: dict[str, float] = {}
+        """How long each stop has waited for the runtime. The grace period begins only afterwards."""
 
     def stop(self, name: str, attempt: int) -> bool:
         """Begin to stop it. False if it is being stopped already; then its grace is checked again."""
@@ -265,9 +267,13 @@ class ContainerStopper:
 
     async def _stop(self, name: str, attempt: int) -> None:
         key = key_of(self._worker.pod, name, attempt)
+        clock, health = self._context.host.clock, self._context.runtime_health
         try:
+            if health.fault is not None:
+                since = clock.monotonic()
+                await health.wait_usable(self._warn_of_runtime)
+                self._delays[name] = clock.monotonic() - since
             hooked = await self._pre_stop(name, key)
-            clock = self._context.host.clock
             earliest = clock.monotonic() + (LEAST_GRACE if hooked else 0.0)
             await self._signal(key, "TERM")
             while self._lives(name, attempt):
@@ -277,6 +283,10 @@ class ContainerStopper:
                 await self._wait(name, attempt, left if left > 0 else KILL_RETRY)
         finally:
             del self._events[name]
+            self._delays.pop(name, None)
+
+    def _warn_of_runtime(self, error: str) -> None:
+        self._context.emit(self._worker.pod, "Warning", "FailedKillPod", f"error killing pod: {error}")
 
     async def _pre_stop(self, name: str, key: ContainerKey) -> bool:
         """Run the hook, and return whether it ran. It takes its time from the grace, and ends when that is over."""
@@ -311,13 +321,14 @@ class ContainerStopper:
         return self._worker.facts.of(name)
 
     def _left(self, name: str) -> float:
-        return self._of(name).stop_by - self._context.host.clock.monotonic()
+        return self._of(name).stop_by + self._delays.get(name, 0.0) - self._context.host.clock.monotonic()
 
     def _lives(self, name: str, attempt: int) -> bool:
         facts = self._of(name)
         return facts.attempt == attempt and facts.phase == "running"
 
     async def _signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
+        await self._context.runtime_health.wait_usable()
         try:
             await self._context.runtime.signal(key, name)
         except RuntimeFailure as failure:

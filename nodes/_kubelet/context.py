@@ -21,8 +21,9 @@ from nodes._kubelet.eviction.pressure import Pressure
 from nodes._kubelet.eviction.qos import admit_under_pressure
 from nodes._kubelet.node_disks import NodeDisks
 from nodes._kubelet.nodestatus import allocatable_of, new_node
-from nodes._kubelet.observed_state import Instant, Object, PodFailure
+from nodes._kubelet.observed_state import NODE_SHUTDOWN, Instant, Object, PodFailure
 from nodes._kubelet.podstate import BackoffRules
+from nodes._kubelet.runtime_health import RuntimeHealth
 from nodes._kubelet.volume_sources import VolumeSources
 from nodes._network.ipam import Pool
 from nodes._runtime.interface import Runtime, VolumeStore
@@ -30,6 +31,7 @@ from nodes._runtime.simulated_volumes import SimulatedVolumes
 
 ADDRESS_REST = 10.0
 """Seconds before another pod gets the address of a pod that has ended, if others are free."""
+_SHUTTING_DOWN = PodFailure(NODE_SHUTDOWN, "Pod was rejected as the node is shutting down.")
 
 
 @dataclass(slots=True)
@@ -48,6 +50,10 @@ class KubeletContext:
     host_ports: dict[str, list[tuple[str, str, int]]] = field(default_factory=dict)
     """The ports of the node that admitted pods hold, by their uids."""
     pressure: Pressure = field(init=False, default_factory=Pressure)
+    is_shutting_down: bool = field(init=False, default=False)
+    static_pods: dict[str, str] = field(init=False, default_factory=dict)
+    """The hosts of a master's programs, by the names of their mirror pods."""
+    runtime_health: RuntimeHealth = field(init=False)
     settings: KubeletSettings = field(init=False)
     volume_store: VolumeStore = field(init=False)
     volume_sources: VolumeSources = field(init=False)
@@ -58,6 +64,7 @@ class KubeletContext:
 
     def __post_init__(self) -> None:
         self.started_at = self.host.clock.monotonic()
+        self.runtime_health = RuntimeHealth(self.host, self.config.timing)
         self.settings = settings_of(self.config.settings, self.config.capacity)
         self._last_address = LastAddress(self.host.disk)
         self.pool.resume_after(self._last_address.saved)
@@ -97,6 +104,7 @@ class KubeletContext:
                 or admit(pod, self.admitted.values(), allocatable_of(self.config, self.node), self.node)
                 or admit_ports(pod, chain.from_iterable(self.host_ports.values()))
                 or admit_taints(pod, self.node)
+                or (_SHUTTING_DOWN if self.is_shutting_down else None)
             )
             if verdict is not None:
                 return verdict

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Protocol
+from collections.abc import Mapping
+from typing import Any, Protocol
 
 from cluster._base.cluster_names import in_world
 from cluster._kubernetes.api import meta
@@ -57,6 +58,9 @@ class DecisionLog:
         if wait is not None and not _says_the_same(wait, self._wait):
             record(self._host, wait)
         self._wait = wait
+
+    def reason_of_write(self, old: Mapping[str, Any], new: Mapping[str, Any], revision: int) -> Decision | None:
+        return self.decide.report(old, new, revision)
 
     def note_write(self, decision: Decision, revision: int) -> None:
         """Records a decision that a write has carried out. Of the attempts without an answer only the first counts."""

@@ -19,7 +19,7 @@ from cluster._world.container_rules import (
 )
 from cluster._world.cpu.shortage import SHORT
 from cluster._world.decisions.values import Aspect, Decision, Earlier, Saw, Started, Struck, Trigger
-from nodes._kubelet.observed_state import EVICTED, NEVER, Object, PodFacts, Termination
+from nodes._kubelet.observed_state import EVICTED, NEVER, NODE_SHUTDOWN, TERMINATED, Object, PodFacts, Termination
 from nodes._kubelet.podstate import TERMINAL, PodActions, ReportBackoff, StopContainer, is_sidecar, stop_seconds
 from nodes._runtime.interface import LOST_REASON
 
@@ -49,6 +49,8 @@ class PodDecisions(NamedTuple):
         because = (Started(),) if self.facts.containers else self._bound()
         if self.facts.rejected.reason == EVICTED:
             because = tuple(self._on_node("threshold-met", condition=name) for name in pressure)
+        elif self.facts.rejected.reason == NODE_SHUTDOWN:
+            because = (self._on_node("node-shutdown"),)
         return Decision(self.subject, "pod-rejected", {"reason": self.facts.rejected.reason}, because)
 
     def start(self, name: str) -> Decision:
@@ -130,6 +132,14 @@ class PodDecisions(NamedTuple):
         """Returns the first thing that the pod waits for. `volume_problem` says why a volume is not mounted."""
         found = None if outcome.terminal else self._pod_wait(outcome, volume_problem)
         return found and found._replace(waits=True)
+
+    def runtime_wait(self, causes: Triggers) -> Decision | None:
+        """Returns the wait of a pod that has work for a runtime which does not answer."""
+        phases = [container.phase for container in self.facts.containers.values()]
+        has_to_end = bool(meta.deleting(self.pod)) or self.facts.ending_since != NEVER
+        if not phases or "starting" in phases or has_to_end:
+            return Decision(self.subject, "pod-awaits-runtime", {}, causes, waits=True)
+        return None
 
     def volume_wait(self, problem: str) -> Decision:
         facts = {"message": problem[:MESSAGE_LENGTH]}
@@ -231,6 +241,8 @@ class PodDecisions(NamedTuple):
             return ()
         if self.facts.rejected is not None:
             return (Earlier("", self.subject, "pod-rejected"),)
+        if self.facts.evicted is not None and self.facts.evicted.reason == TERMINATED:
+            return (Earlier("", self.subject, "pod-shut-down"),)
         if self.facts.evicted is not None:
             rule = "pod-evicted-for-pressure" if self.facts.evicted.is_disruption else "pod-over-storage-limit"
             return (Earlier("", self.subject, rule),)

@@ -50,6 +50,7 @@ class NodeAgent:
         """The Events about a status that is not written yet. A further attempt does not repeat them."""
         self._registered = asyncio.Event()
         self._unanswered: Decision | None = None
+        self._reporting = asyncio.Lock()
 
     async def run(self) -> None:
         """Register, then report for ever."""
@@ -59,8 +60,16 @@ class NodeAgent:
             timing = self._context.config.timing
             while True:
                 await sleep_between_heartbeats(timing.node_status_update, self._context.host.rng, timing.is_aligned)
-                with suppress(StatusError):  # the next interval tries again
-                    await self._sync_status()
+                await self._report()
+
+    def report_now(self) -> None:
+        self._context.spawn(self._report())
+
+    async def _report(self) -> None:
+        async with self._reporting:
+            await self._context.runtime_health.ask_version()
+            with suppress(StatusError):  # the next interval tries again
+                await self._sync_status()
 
     async def wait_registered(self) -> None:
         await self._registered.wait()
@@ -136,12 +145,22 @@ class NodeAgent:
             # The patch replaces all conditions, and must not drop one that another client has added meanwhile.
             patch = {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "status": wanted}
             write = self._client.patch("Node", self._name, patch, subresource="status")
-            decision = _pressure_changed(node, wanted) if views.node_ready(node) else _ready_again(node)
+            decision = self._decide(node, wanted, machine.trouble)
             self._take_answer(await (self._carry_out(decision, write) if decision else write))
             # Nodes that have changed together shall not report together ever after.
             intervals = HEARTBEAT * host.rng.uniform(0.5, 1.5) if has_changed or not self._report_due else HEARTBEAT
             self._report_due = host.clock.monotonic() + intervals * context.config.timing.node_status_update
         self._announced.clear()
+
+    def _decide(self, node: Object, wanted: Object, trouble: str) -> Decision | None:
+        if not trouble:
+            return _pressure_changed(node, wanted) if views.node_ready(node) else _ready_again(node)
+        if (meta.condition(node, "Ready") or {}).get("status") == "False":
+            return _pressure_changed(node, wanted)
+        subject, because = f"Node/{self._name}", self._context.runtime_health.causes
+        if self._context.is_shutting_down:
+            because = (Earlier("", subject, "node-shutdown"),)
+        return Decision(subject, "node-not-ready", {"message": trouble}, because)
 
     async def _carry_out(self, decision: Decision, write: Awaitable[Object]) -> Object:
         """Records the decision with the write's revision. Of the attempts without an answer only the first counts."""
@@ -156,8 +175,10 @@ class NodeAgent:
         return node
 
     def _machine(self) -> Machine:
-        images, pressure = [*self._context.runtime.images()], [*self._context.pressure.conditions]
-        return Machine(self._boot_id, images, pressure=pressure)
+        context, health = self._context, self._context.runtime_health
+        trouble = "node is shutting down" if context.is_shutting_down else health.trouble()
+        images, pressure = [*context.runtime.images()], [*context.pressure.conditions]
+        return Machine(self._boot_id, images, trouble, pressure, has_runtime=health.fault is None)
 
     def _take_answer(self, node: Object) -> None:
         if meta.revision_of(node) >= meta.revision_of(self._context.node):

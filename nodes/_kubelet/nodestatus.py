@@ -39,6 +39,7 @@ class Machine:
     trouble: str = ""
     pressure: Sequence[str] = ()
     """The conditions of pressure that are true."""
+    has_runtime: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +71,7 @@ def new_node(config: Config) -> Object:
     return {
         "apiVersion": "v1",
         "kind": "Node",
-        "metadata": {"name": config.node, "labels": labels_of(config)},
+        "metadata": {"name": config.node, "labels": labels_of(config) | config.first_labels},
         "spec": spec,
     }
 
@@ -148,7 +149,7 @@ def node_status(config: Config, node: Object, machine: Machine, now: float) -> O
             "kernelVersion": "",
             "kubeletVersion": config.version,
             "kubeProxyVersion": config.version,
-            "containerRuntimeVersion": f"capstan-{config.runtime}://1",
+            "containerRuntimeVersion": f"capstan-{config.runtime}://{1 if machine.has_runtime else 'Unknown'}",
             "machineID": config.node,
             "systemUUID": config.node,
             "bootID": machine.boot_id,

@@ -14,6 +14,8 @@ Object = dict[str, Any]
 
 NEVER = float("inf")
 EVICTED, TERMINATION_BY_KUBELET = "Evicted", "TerminationByKubelet"
+TERMINATED, NODE_SHUTDOWN = "Terminated", "NodeShutdown"
+"""The reasons of a pod that a shutdown has ended, and of one that came during the shutdown."""
 RESTARTING_CONDITION, RESTARTING_REASON = "AllContainersRestarting", "RestartingAllContainers"
 
 
@@ -132,7 +134,7 @@ class PodFailure:
     grace: float = 0.0
     """The most seconds that an evicted pod gets to stop."""
     is_disruption: bool = False
-    """Whether the node's pressure is the cause, and not a limit of the pod's own."""
+    """Whether the node's pressure or shutdown is the cause, and not a limit of the pod's own."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -28,6 +28,8 @@ class PodManager:
         self._workers: dict[str, PodWorker] = {}
         self._found: dict[str, list[Container]] = {}
         self._orphan_exited = asyncio.Event()
+        self._unseen_exits: list[Container] = []
+        context.runtime_health.on_change.append(self._follow_runtime)
 
     def adopt(self, containers: Sequence[Container]) -> None:
         """The containers that the runtime had at boot. Call it before the first `observe`."""
@@ -66,7 +68,17 @@ class PodManager:
         else:
             worker.observe(new)
 
+    def _follow_runtime(self) -> None:
+        exits, self._unseen_exits = self._unseen_exits, []
+        for container in exits:
+            self.on_container_exit(container)
+        for worker in self._workers.values():
+            worker.schedule_sync()
+
     def on_container_exit(self, container: Container) -> None:
+        if self._context.runtime_health.fault is not None:
+            self._unseen_exits.append(container)
+            return
         worker = self._workers.get(container.key.pod)
         if worker is not None:
             worker.on_container_exit(container)

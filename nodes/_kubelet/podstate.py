@@ -20,6 +20,7 @@ from cluster._world.container_rules import KEPT_DOWN
 from nodes._kubelet.observed_state import (
     NEVER,
     RESTARTING_REASON,
+    TERMINATED,
     ContainerFacts,
     Instant,
     Object,
@@ -423,9 +424,9 @@ class _Computation:
         if is_ending(self.pod, self.facts, self.now):
             if live:
                 return self.written
-            # A pod that a restarted kubelet has rejected is judged by its exit codes, like a deleted one.
+            # A pod that a restarted kubelet has rejected or a shutdown has ended is judged by its exit codes.
             # An evicted one that exits with 0 can succeed in Kubernetes, but mostly loses that race.
-            if verdict is not None and self.facts.rejected is None:
+            if verdict is not None and self.facts.rejected is None and verdict.reason != TERMINATED:
                 return "Failed"
             succeeded = all(
                 facts.ended is not None and facts.ended.exit_code == 0

@@ -13,6 +13,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.core.pod_status_rules import may_restart, revives
 from nodes._kubelet.observed_state import (
     EVICTED,
+    NODE_SHUTDOWN,
     RESTARTING_CONDITION,
     TERMINATION_BY_KUBELET,
     Instant,
@@ -59,7 +60,7 @@ def render(pod: Object, facts: PodFacts, outcome: PodActions, place: NodeAddress
     if outcome.verdict is not None and outcome.phase == "Failed":
         status["reason"] = outcome.verdict.reason
         status["message"] = outcome.verdict.message
-        if facts.rejected and facts.rejected.reason == EVICTED:
+        if facts.rejected and facts.rejected.reason in (EVICTED, NODE_SHUTDOWN):
             status["message"] = f"Pod was rejected: {facts.rejected.message}"
     elif outcome.terminal and old.get("reason"):
         status["reason"] = old["reason"]

@@ -181,6 +181,10 @@ class PodWorker:
         self._pending = None
         if self._finishing or self._is_disabled():
             return
+        health = self._context.runtime_health
+        if health.is_given_up:
+            self.log.note_wait(self.log.decide.runtime_wait(health.causes))
+            return
         now = self._context.instant()
         self._resizer.sync()
         pod = self.view()
@@ -194,7 +198,8 @@ class PodWorker:
             self._carry_out(action)
         self._update_probers()
         self._publish(pod, outcome)
-        self.log.note_wait(self.log.decide.wait(outcome, self._volumes.problem))
+        runtime_wait = self.log.decide.runtime_wait(health.causes) if health.fault else None
+        self.log.note_wait(runtime_wait or self.log.decide.wait(outcome, self._volumes.problem))
         retry = self._context.config.timing.pod_sync if self._resizer.deferred else NEVER
         self._schedule_wake(min(outcome.wake_at - now.mono, retry))
 
@@ -307,6 +312,7 @@ class PodWorker:
         container = self._stated(name)
         assert container is not None  # podstate.py takes the names from the manifest
         self._warn_of_fields()
+        await self._context.runtime_health.wait_usable(self._warn_of_runtime)
         if self._timers is not None:
             await self._timers.prepare_start()
         try:
@@ -335,6 +341,9 @@ class PodWorker:
         self.idling.follow_rules()  # they may have changed during the start
         if attempt >= 2:  # keep the log of the incarnation before
             await self._context.runtime.remove(key_of(self.pod, name, attempt - 2))
+
+    def _warn_of_runtime(self, error: str) -> None:
+        self._context.emit(self.pod, "Warning", "FailedCreatePodSandBox", f"Failed to create pod sandbox: {error}")
 
     def _gaps(self) -> dict[str, str]:
         config = self._context.config
@@ -396,6 +405,7 @@ class PodWorker:
     async def _finish(self, finish: Finish) -> None:
         """No container runs: free everything, then delete the pod in the apiserver."""
         self.close()
+        await self._context.runtime_health.wait_usable()
         try:
             await self._context.runtime.remove_pod(self.uid)
         except RuntimeFailure as failure:

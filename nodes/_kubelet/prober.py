@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -47,7 +47,10 @@ class Prober:
         failed: Callable[[Purpose, str], None],
         changed: Callable[[], None],
         timers: PodTimers | None = None,
+        probe: Callable[[Mapping[str, Any], float], Awaitable[ProbeResult]] | None = None,
     ) -> None:
+        """`probe` makes one probe with its action and its timeout, where the runtime is not to do that."""
+        self._own_probe = probe
         self._timers = timers
         self._context = context
         self.target = target
@@ -124,6 +127,8 @@ class Prober:
         state = begin(self._specs[purpose], self.target.began, clock.monotonic())
         while True:
             await self._wait_until_due(state)
+            if "exec" in state.spec.action:  # Kubernetes discards the result of a command that it could not start
+                await self._context.runtime_health.wait_usable()
             began = clock.monotonic()
             result = await self._probe(state)
             state = state.observe(result.ok, began, result.summary)
@@ -164,6 +169,8 @@ class Prober:
             return ProbeResult(False, str(error))
         try:
             async with asyncio.timeout(spec.timeout):
+                if self._own_probe is not None:
+                    return await self._own_probe(action, spec.timeout)
                 return await self._context.runtime.probe(self.target.key, action, spec.timeout)
         except TimeoutError:
             return ProbeResult(False, f"no answer within {spec.timeout:g} s")

@@ -165,6 +165,11 @@ class KubeletServer:
         """The newest incarnation of the container that a request names."""
         namespace, pod = str(body["namespace"]), str(body["pod"])
         worker = self._pods.find(namespace, pod)
+        if worker is None and namespace == "kube-system" and (host := self._context.static_pods.get(pod)):
+            text = f"{pod} mirrors {host}, which is no container; `capstan logs --component {host}` has its log"
+            raise StatusError("BadRequest", text)
+        if error := self._context.runtime_health.error:
+            raise StatusError("ServiceUnavailable", error)
         if worker is None:
             raise StatusError("NotFound", f'pods "{pod}" not found on {self._context.config.node}')
         container = worker.container(str(body.get("container") or ""))

@@ -9,14 +9,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, Protocol
 
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.workload import deferral
+from cluster._world.decisions.values import Decision
 from nodes._kubelet.context import KubeletContext
-from nodes._kubelet.decision_log import DecisionLog
 from nodes._kubelet.observed_state import RESTARTING_CONDITION, TERMINATION_BY_KUBELET, Object
 from nodes._kubelet.pod_timers import next_tick
 from nodes._kubelet.podstate import TERMINAL
@@ -37,11 +37,19 @@ _SUPPLIED_CONDITIONS = (*OWN_CONDITIONS, "PodScheduled")
 """A pod that names its node itself gets the last one from the kubelet."""
 
 
+class WriteLog(Protocol):
+    """Knows why a pod's status changes, and records that with the revision of the write."""
+
+    def reason_of_write(self, old: Mapping[str, Any], new: Mapping[str, Any], revision: int) -> Decision | None: ...
+
+    def note_write(self, decision: Decision, revision: int) -> None: ...
+
+
 class StatusManager:
     """Writes only the newest status, and only if the apiserver has another one."""
 
     def __init__(
-        self, context: KubeletContext, pod: Object, wanted: Callable[[], bool], log: DecisionLog | None = None
+        self, context: KubeletContext, pod: Object, wanted: Callable[[], bool], log: WriteLog | None = None
     ) -> None:
         """`wanted`: whether the pod still exists."""
         self._context = context
@@ -135,7 +143,7 @@ class StatusManager:
         # Without the version, a kubelet that was cut off would erase the conditions that it has not seen yet.
         patch = {"metadata": {"uid": self._uid, "resourceVersion": str(revision)}, "status": status}
         log = self._log
-        decision = log and log.decide.report(self._written, status, revision)
+        decision = log and log.reason_of_write(self._written, status, revision)
         try:
             answer = await client.patch("Pod", self._name, patch, namespace=self._namespace, subresource="status")
         except StatusError as error:

@@ -11,7 +11,7 @@ TABLE = {case.name: case for case in cases.table()}
 SAMPLE = ("restart keep on worker", "pause on worker", "restart wipe on kubelet", "kill keep on pod")
 OVERLAPS = (
     ("pause on kubelet", "pause on worker", (0, 1)),
-    ("pause on worker", "poweroff on worker", (1, 0)),
+    ("pause on worker", "poweroff abrupt on worker", (1, 0)),
     ("kill keep on kubelet", "pause on worker", (0, 1)),
     ("clockJump on worker", "clockStrobe on worker", (1, 0)),
 )

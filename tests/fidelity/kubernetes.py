@@ -1,8 +1,8 @@
 """Kubernetes from its own programs: masters, and workers with kubelet, kube-proxy, containerd and runc.
 
 The layout is kubeadm's. The programs of a master use only that master's etcd and apiserver, and have liveness probes.
-If there are several masters, they elect leaders, and the workers reach them through haproxy. Masters are no Nodes, and
-a program that ends is back after a second.
+If there are several masters, they elect leaders, and the workers reach them through haproxy. A program that ends is
+back after a second. Masters can have kubelets, but their programs are no static pods: `liveness.sh` probes them.
 
 Every timeout has its default. There is no cluster DNS, and only a small worker enforces limits. This process is the
 machine of the clients, and can have a kube-proxy too.
@@ -21,7 +21,7 @@ from tests.fidelity.machines import BRIDGE, GATEWAY, Machine, forever, make_brid
 PROGRAMS = (
     *("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"),
     *("containerd", "ctr", "runc", "iptables", "ip", "unshare", "setpriv", "openssl", "gcc", "busybox"),
-    *("haproxy", "curl", "nsenter"),
+    *("haproxy", "curl", "nsenter", "dbus-daemon", "dbus-send"),
 )
 CNI = Path("/usr/lib/cni")
 CLIENTS = "clients"
@@ -38,6 +38,8 @@ _PROBES = {
 """The server of each program, with the pages for its startup probe and for its liveness probe."""
 OLDEST_ETCD = (3, 5, 11)
 """Earlier ones lack those pages."""
+CONTROL_PLANE_ROLE = "node-role.kubernetes.io/control-plane"
+_FIRST_RANGE_OF_MASTERS = 100
 _PODS, _SERVICES = "10.201.0.0/16", "10.202.0.0/16"
 _DRIVER = """#!/bin/sh
 done='"status": "Success"'
@@ -97,9 +99,13 @@ def _pod_range(number):
 
 
 class Kubernetes:
-    """Its files are in `folder`, and its processes below `cgroup`. Every worker has the images of the `archives`."""
+    """Its files are in `folder`, and its processes below `cgroup`. Every node has the images of the `archives`.
 
-    def __init__(self, folder, cgroup, archives, masters=1):
+    `kubelet` has further settings of the workers' kubelets."""
+
+    def __init__(self, folder, cgroup, archives, masters=1, master_nodes=False, kubelet=None):
+        self._master_nodes = master_nodes
+        self._settings = kubelet or {}
         self.token = secrets.token_hex(16)
         self.authority = folder / "apiserver.crt"
         self._folder = folder
@@ -220,6 +226,10 @@ class Kubernetes:
         prober = str(Path(__file__).with_name("liveness.sh"))
         for program, (server, *pages) in _PROBES.items():
             yield shlex.join(["sh", prober, program, *(f"{server}/{page}" for page in pages)]) + " &"
+        if self._master_nodes:  # under kubeadm 1.34 this kubelet uses only the apiserver of its own machine
+            settings = _KUBELET | {"registerWithTaints": [{"key": CONTROL_PLANE_ROLE, "effect": "NoSchedule"}]}
+            pods = _pod_range(_FIRST_RANGE_OF_MASTERS + list(self._masters).index(name))
+            yield from self._kubelet(address, pods, settings, *self._kubeconfig_for(address))
 
     def _proxy_of(self, name):
         # The size of the table of connections is a setting of the whole computer.
@@ -230,7 +240,10 @@ class Kubernetes:
         yield "echo 1 >/proc/sys/net/ipv4/ip_forward"
         for other in set(range(len(WORKERS))) - {number}:
             yield f"ip route add {_pod_range(other)} via {_address(other)}"
-        yield from self._kubelet(number, _KUBELET, f"--node-labels={ZONE}={WORKERS[name]}")
+        if "shutdownGracePeriod" in self._settings:
+            yield shlex.join(["sh", "-e", str(Path(__file__).with_name("logind.sh"))])
+        options = (*self._kubeconfig, f"--node-labels={ZONE}={WORKERS[name]}")
+        yield from self._kubelet(_address(number), _pod_range(number), _KUBELET | self._settings, *options)
         yield forever(*self._proxy_of(name))
 
     def small_worker(self, number, memory, disk, settings):
@@ -242,15 +255,15 @@ class Kubernetes:
             f"sed 's/^MemTotal:.*/MemTotal: {memory // 1024} kB/' /proc/meminfo >/run/meminfo",
             "mount --bind /run/meminfo /proc/meminfo",
             f"mount -t tmpfs -o size={disk} disk /var/lib",
-            *self._kubelet(number, _KUBELET | _GUARDING | settings),
+            *self._kubelet(_address(number), _pod_range(number), _KUBELET | _GUARDING | settings, *self._kubeconfig),
         ]
         name = f"worker-{number}"
         return Machine(name, _address(number), self._folder / name, self._cgroup / name, script, is_metered=True)
 
-    def _kubelet(self, number, settings, *options):
+    def _kubelet(self, address, pods, settings, *options):
         yield "mkdir /run/networks"
         files = {
-            "networks/pods.conflist": json.dumps(_network(number)),
+            "networks/pods.conflist": json.dumps(_network(pods)),
             "containerd.toml": _CONTAINERD.format(disable_cgroup=json.dumps(not settings["cgroupsPerQOS"])),
             "kubelet.json": json.dumps(settings | {"volumePluginDir": f"{self._folder}/drivers"}),
         }
@@ -261,12 +274,11 @@ class Kubernetes:
         for archive in self._archives:
             yield f"until ctr --namespace k8s.io images import {shlex.quote(str(archive))}; do sleep 0.2; done"
         yield "touch /var/lib/imported; fi"
-        identity = (f"--node-ip={_address(number)}", *options)
-        yield forever("kubelet", *self._kubeconfig, "--config=/run/kubelet.json", *identity)
+        yield forever("kubelet", "--config=/run/kubelet.json", f"--node-ip={address}", *options)
 
 
-def _network(number):
-    addresses = {"type": "host-local", "subnet": _pod_range(number), "routes": [{"dst": "0.0.0.0/0"}]}
+def _network(pods):
+    addresses = {"type": "host-local", "subnet": pods, "routes": [{"dst": "0.0.0.0/0"}]}
     return {"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": addresses}]}
 
 

@@ -149,6 +149,14 @@ class Machine:
         self._process.wait()
         self._process = None
 
+    def shut_down(self):
+        """Powers off a second after its kubelet has allowed that. The second stands for the end of its services."""
+        (self.folder / "lib/shutdown.wanted").touch()
+        while not (self.folder / "lib/shutdown.allowed").exists():
+            time.sleep(0.05)
+        time.sleep(1)
+        self.power_off()
+
     def drop_from(self, source):
         """Drops what arrives from these addresses, also after a reboot. The sender gets no error."""
         self._dropped.append(source)

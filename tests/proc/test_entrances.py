@@ -48,6 +48,7 @@ FAULTS = {
     "stress": ({"targets": "pod:idle", "memory": "1Mi"}, ""),
     "idle": ({"targets": "pod:spare"}, ""),
     "poweroff": ({"targets": "worker-4"}, "worker-4"),
+    "runtime": ({"targets": "worker-1"}, ""),
     "cordon": ({"targets": "worker-0"}, ""),
     "drain": ({"targets": "worker-1"}, ""),
     "clockJump": ({"targets": "worker-0", "by": "3s"}, ""),

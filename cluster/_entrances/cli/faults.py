@@ -29,15 +29,17 @@ from cluster._experiments.execution.evidence import describe_changes, rule_links
 from cluster._experiments.execution.injector import read, undo
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.targets import select_amount
-from cluster._experiments.scenario.actions import ACTIONS, DISTRIBUTIONS, VOLUME_CALLS, ActionSpec
+from cluster._experiments.scenario.actions import ACTIONS, DISTRIBUTIONS, GRACEFUL, VOLUME_CALLS, ActionSpec
 from cluster._experiments.scenario.model import ClusterShape, Target
 from cluster._experiments.scenario.pod_query import split
 from cluster._experiments.scenario.target import names_pods, parse, parse_groups
+from cluster._kubernetes.api.shutdown_settings import shutdown_periods
 from cluster._library.connection.running_cluster import RunningCluster, opened
 from cluster._library.connection.session import Session, hides_faults, suggest
 from cluster._library.injection import faults
 from cluster._library.injection.fault_list import Row, current_status, spec_of
 from cluster._library.lifecycle.startup import wait_started
+from cluster._library.notices import notice
 from cluster._library.spec.option_names import renamed
 from cluster._world.container_rules import (
     CONTAINER_RULES,
@@ -46,7 +48,7 @@ from cluster._world.container_rules import (
     VolumeFault,
     describe_stress,
 )
-from cluster._world.faults import POD, DiskFault, Partition, to_data
+from cluster._world.faults import NODE_RULES, POD, DiskFault, Partition, to_data
 from cluster._world.held_faults.listing import by_fault, faults_in
 from cluster._world.power import ORDERS, UNSYNCED
 from cluster._world.ruleset import Count, is_traffic
@@ -114,6 +116,7 @@ class HostCommand:
     ) -> None:
         """All targets are resolved and checked before the first is hit. `fields` are further ones of the action."""
         targets = [parse(_tidy(word)) for word in words]
+        fields = _given(fields)
         more = {**fields, **({"for": lasting} if lasting else {})}
         async with _opened(cluster) as running:
             targets = [await running.injector.resolver.with_holders(target) for target in targets]
@@ -122,6 +125,7 @@ class HostCommand:
                 raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
             hosts = await running.session.world.call("hosts")
             found = [await self._resolve(running, t, hosts) for t in targets if t not in of_pods]
+            _warn_of_unprepared_kubelets(running, fields)
             if lasting and found:
                 await faults.check_can_expire(running.session.world)
             if of_pods:
@@ -132,7 +136,7 @@ class HostCommand:
             if notes and self._spec.reversible:
                 await self._begin_fault(running, notes, hosts, more)
             elif notes:
-                await self._bring_back(running, notes, hosts)
+                await self._bring_back(running, notes, hosts, more)
 
     async def _begin_fault(
         self, running: RunningCluster, notes: Mapping[str, str], hosts: Mapping[str, Any], more: Mapping[str, Any]
@@ -144,12 +148,14 @@ class HostCommand:
             print(losses)
         _print_ids(running, result, more.get("for", 0.0))
 
-    async def _bring_back(self, running: RunningCluster, notes: Mapping[str, str], hosts: Mapping[str, Any]) -> None:
+    async def _bring_back(
+        self, running: RunningCluster, notes: Mapping[str, str], hosts: Mapping[str, Any], more: Mapping[str, Any]
+    ) -> None:
         """Acts on one target after the other. Of many it prints one line, even if it is interrupted."""
         shape, done, failures = await running.context.shape(), dict[str, str](), list[str]()
         try:
             for name, note in notes.items():
-                result = await self._act(running, [name], shape, {})
+                result = await self._act(running, [name], shape, more)
                 try:
                     if self._spec.ends != "paused":
                         await wait_started(running.session, _hosts_of(name, hosts))
@@ -165,8 +171,8 @@ class HostCommand:
             if done and len(notes) > FEW:
                 self._print_count(list(done), hosts)
         if failures:
-            more = [f"{len(failures) - 3} more did not start either"] if len(failures) > FEW else []
-            raise UsageError("; ".join([*failures[:3], *more] if more else failures), status=1)
+            rest = [f"{len(failures) - 3} more did not start either"] if len(failures) > FEW else []
+            raise UsageError("; ".join([*failures[:3], *rest] if rest else failures), status=1)
 
     def _print_done(self, notes: Mapping[str, str], hosts: Mapping[str, Any]) -> None:
         if len(notes) > FEW:
@@ -290,6 +296,27 @@ _container_option = click.option(
 )
 
 
+_graceful_option = click.option(
+    "--graceful",
+    "way",
+    flag_value=GRACEFUL,
+    help="Shut whole machines down in order: their kubelets first end the pods, within their shutdownGracePeriod.",
+)
+_NO_GRACE_PERIOD = (
+    "warning: by default a kubelet ends no pod before a shutdown; start the cluster with "
+    "--kubelet 'shutdownGracePeriod: 30s' to see it do so"
+)
+
+
+def _given(fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value}
+
+
+def _warn_of_unprepared_kubelets(running: RunningCluster, fields: Mapping[str, Any]) -> None:
+    if fields.get("way") and not shutdown_periods(running.context.spec.kubelet):
+        notice(_NO_GRACE_PERIOD)
+
+
 def _power_option(name: str, field: str, choices: Sequence[str]) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     spec = ACTIONS["poweroff"].fields[field]
     text = f"{spec.doc[0].upper()}{spec.doc[1:]}."
@@ -326,12 +353,14 @@ restart_command = _host_command(
     HostCommand("restart", "restarted"),
     "Kill processes if they run, and start them again with the same disk. Of a pod, kill the containers that run; its "
     "kubelet then follows the restartPolicy.",
+    _graceful_option,
 )
 poweroff_command = _host_command(
     HostCommand("poweroff", "is off", LIVE, power=True),
     "Cut the power of machines: all their hosts and containers end at once, until `poweron` or `heal ID`. A pod stands "
     "for its node. Volumes lose what was not synced, if the cluster was started with `up --track-volumes`.",
     _for_option,
+    _graceful_option,
     _power_option("--unsynced", "unsynced", UNSYNCED),
     _power_option("--write-order", "order", ORDERS),
 )
@@ -376,7 +405,7 @@ async def _inject(
 
 def _links(rule: Mapping[str, Any], arrow: str = "") -> str:
     """Describes the ends of a rule. A side that the entry left open has all machines, and is called `anyone`."""
-    if rule["type"] in CONTAINER_RULES:
+    if rule["type"] in (*CONTAINER_RULES, *NODE_RULES):
         return listed(rule["src"], ",")
     is_open = () if rule["type"] == Partition.TYPE else rule.get("outside", ())
     src, dst = ("anyone" if side in is_open or not rule[side] else listed(rule[side], ",") for side in ("src", "dst"))
@@ -517,6 +546,8 @@ def _tables(rules: Sequence[dict[str, Any]], now: float) -> str:
         left = f"{r['expires'] - now:.1f} s" if r["expires"] else "until healed"
         if "parts" in r:
             machines.append([id, faults.describe(r), listed(r["src"], ","), left])
+        elif r["type"] in NODE_RULES:
+            machines.append([id, f"runtime {r['way']}" if "way" in r else "shutting down", _links(r), left])
         elif r["type"] in CONTAINER_RULES:
             hit = f"{r['hit']} {_COUNTED.get(r['type'], 'container')}{'s' * (r['hit'] != 1)}"
             pod, names = _links(r).removeprefix(POD), ",".join(r["kinds"]) or "all"

@@ -29,7 +29,7 @@ from cluster._library.experiments.run_folders import new_folder
 from cluster._library.spec.option_names import renamed
 from cluster._world.sim.schedule import parse_schedule
 
-_SHIPPED = ("store", "cluster", "timers", "federation")
+_SHIPPED = ("store", "cluster", "timers", "machines", "federation")
 _DEFAULT_SECONDS = 60.0
 
 
@@ -71,10 +71,10 @@ _DEFAULT_SECONDS = 60.0
 def hunt_command(file: str, output: str, **flags: Any) -> int:
     """Search for runs that break a promise, with faults and settings that each seed draws anew.
 
-    SCENARIO is a file with the field `nemesis`. The words store, cluster, timers and federation name the shipped hunts
-    in Capstan itself. With -f alone, it first does what `survive` does in the simulator, and then hunts in a cluster
-    that runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk to an
-    ordinary scenario (docs/reference/campaigns.md).
+    SCENARIO is a file with the field `nemesis`. The words store, cluster, timers, machines and federation name the
+    shipped hunts in Capstan itself. With -f alone, it first does what `survive` does in the simulator, and then hunts
+    in a cluster that runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk
+    to an ordinary scenario (docs/reference/campaigns.md).
 
     With --client, or if the scenario has a client or a fault model, it breaks your own system on real containers
     (docs/reference/campaigns.md#hunts-on-real-containers).

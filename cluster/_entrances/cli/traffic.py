@@ -17,6 +17,7 @@ from cluster._base.address_plan import AddressPlan, is_in_cluster, is_private, i
 from cluster._base.addresses import API_PORT, MACHINE_NAME, PORT_SHIFT, on_users_machine, pod_cidr
 from cluster._base.cluster_names import HUB, split
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.node_hosts import node_of_host
 from cluster._base.program import program
 from cluster._base.units import format_duration, format_share, format_size
 from cluster._entrances.cli import output as out
@@ -154,9 +155,11 @@ def worker_that_is_off(ip: str, hosts: Mapping[str, Object], powered: Collection
     """Returns the worker without power that has this address in 127/8 or gives it to its pods, or "". `powered` are
     those that the data path knows: their pods run on, even if all their hosts were killed."""
     on = {*powered, *(host["machine"] for host in hosts.values() if host["state"] not in ("dead", "exited"))}
+    nodes = {host["machine"] for name, host in hosts.items() if node_of_host(split(name)[1])}
+    nodes |= {host["machine"] for host in hosts.values() if split(host["machine"])[1].startswith("worker-")}
     for machine, own in {host["machine"]: host["ip"] for host in hosts.values()}.items():
-        if machine not in on and (name := split(machine)[1]).startswith("worker-"):
-            pods = IPv4Network(pod_cidr(int(own.split(".")[1]), name))
+        if machine not in on and machine in nodes:
+            pods = IPv4Network(pod_cidr(int(own.split(".")[1]), split(machine)[1]))
             if ip == own or IPv4Address(ip or 0) in pods:
                 return str(machine)
     return ""

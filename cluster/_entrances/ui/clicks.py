@@ -28,7 +28,7 @@ from cluster._library.connection.session import folder
 
 OFFERED = (
     *("partition", "isolate", "delay", "loss", "kill", "pause", "resume", "restart", "poweroff", "poweron"),
-    *("stress", "clockJump", "disk", "moveLeader", "drain", "scale", "delete", "apply", "heal"),
+    *("stress", "clockJump", "disk", "moveLeader", "drain", "runtime", "scale", "delete", "apply", "heal"),
 )
 MAX_SECONDS = 3600.0
 _ON_LINKS = ("partition", "delay", "loss")

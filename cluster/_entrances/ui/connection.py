@@ -121,7 +121,7 @@ class Connection:
         shape = ClusterShape(
             "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons
         )
-        shape = replace(shape, timers=spec.timers, add=spec.added)
+        shape = replace(shape, timers=spec.timers, add=spec.added, master_nodes=spec.master_nodes, kubelet=spec.kubelet)
         if spec.addresses.private:
             shape = replace(shape, pod_network=spec.pod_network)
         if spec.federation is None:

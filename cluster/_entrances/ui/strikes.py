@@ -22,7 +22,7 @@ from cluster._library.injection import faults as listing
 from cluster._library.injection.custody import SharedCustody
 from cluster._library.injection.fault_list import spec_of
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
-from cluster._world.faults import Rule
+from cluster._world.faults import NODE_RULES, Rule
 from cluster._world.held_faults.listing import faults_in
 from cluster._world.proc.supervisor.control_protocol import STATES
 from cluster._world.proc.world import ProcWorld
@@ -244,5 +244,7 @@ def _hits(rules: Sequence[Mapping[str, Any]]) -> str:
         return str(why[0])
     if rules[0]["type"] in CONTAINER_RULES:
         return f"hits in containers: {sum(r['hit'] for r in rules):,}"
+    if rules[0]["type"] in NODE_RULES:
+        return ""
     what = "messages" if _rule(rules[0]).LINK_EFFECT else "operations"
     return f"{sum(r['hit'] for r in rules):,} {what} hit, {sum(r['passed'] for r in rules):,} let through"

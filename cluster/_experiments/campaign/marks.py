@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from cluster._base.node_hosts import kubelet_of
 from cluster._experiments.history.run import Meta
 
 CATALOGUE: Mapping[str, Mapping[str, str]] = {
@@ -79,6 +80,11 @@ CATALOGUE: Mapping[str, Mapping[str, str]] = {
         "container-backoff": "A container had to wait before its next restart.",
         "service-without-endpoints": "A Service lost its last ready endpoint in a proxy's table.",
     },
+    "machines": {
+        "runtime-given-up": "A kubelet gave up its container runtime.",
+        "node-shutting-down": "A kubelet ended its pods for a shutdown.",
+        "program-restarted": "A master's kubelet restarted a program whose probe had failed.",
+    },
     "federation": {
         "member-unreachable": "A probe found a member cluster unreachable.",
         "member-lost-data": "One cluster of a federation noticed that another had lost its data.",
@@ -103,6 +109,7 @@ def parts_of(meta: Meta) -> tuple[str, ...]:
         "cluster": _count(hosts, "apiserver") > 0,
         "masters": _count(hosts, "apiserver") > 1,
         "workers": _count(hosts, "kubelet") > 0,
+        "machines": kubelet_of("master-0") in hosts,
         "federation": bool(meta.federation),
         "failover": bool(meta.federation.get("failover")),
     }

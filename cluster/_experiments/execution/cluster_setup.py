@@ -7,6 +7,7 @@ The steps that need no scenario are in `cluster_hosts`.
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -113,8 +114,10 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing += [f"`up --replace {name}={by}`" for name, by in shape.replace.items() if spec.replace.get(name) != by]
     missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
     missing += _missing_for_pods(shape, spec)
-    if shape.kubelet:
+    if shape.kubelet and json.dumps(shape.kubelet, sort_keys=True) != json.dumps(spec.kubelet, sort_keys=True):
         missing.append("workers with its `kubelet`")
+    if shape.master_nodes and not spec.master_nodes:
+        missing.append("`up --master-nodes`")
     missing += missing_store_flags(shape, spec) + missing_timers(shape, spec)
     if shape.capacity:
         missing.append("workers of its `capacity`")

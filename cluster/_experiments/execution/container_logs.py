@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._base.node_hosts import host_on
 from cluster._experiments.execution.context import OBSERVER, RunContext
 from cluster._experiments.history.run import ContainerLog
 from cluster._kubernetes.api import meta, views
@@ -44,7 +45,7 @@ async def collect(context: RunContext, pods: Iterable[Object]) -> list[Container
 
 
 def _kubelet(pod: Object) -> str:
-    return f"kubelet-{views.pod_node(pod).rpartition('-')[2]}"
+    return host_on(views.pod_node(pod), "kubelet")
 
 
 def _attempts(pod: Object) -> Iterator[tuple[str, bool]]:

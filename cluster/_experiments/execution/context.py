@@ -127,6 +127,8 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             track_volumes=environment.name == "proc" and _tracks_volumes(scenario),
             pod_network=shape.pod_network or LOOPBACK,
             added=added_hosts_of(scenario),
+            master_nodes=shape.master_nodes,
+            kubelet=shape.kubelet,
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None
@@ -239,8 +241,6 @@ class RunContext:
         if placed.component in self.spec.added and not self.has_apiservers:
             around = {**placed.spec.config["around"], "apiservers": ()}
             return replace(placed, spec=configured(placed.spec, around=around))
-        if placed.component == "kubelet" and self.scenario.shape.kubelet:
-            placed = replace(placed, spec=configured(placed.spec, settings=dict(self.scenario.shape.kubelet)))
         if placed.component == "kubelet" and (stated := self.scenario.shape.capacity.get(placed.machine)):
             return replace(placed, spec=configured(placed.spec, capacity={**WORKER_CAPACITY, **stated}))
         if placed.component == "apiserver" and (load := self.scenario.shape.apiserver):
@@ -328,6 +328,7 @@ class RunContext:
             "cluster", spec.masters, workers, spec.zones, spec.profile, spec.engine, addons=spec.addons, hosts=hosts
         )
         if spec.federation is None:
+            shape = replace(shape, master_nodes=spec.master_nodes, kubelet=spec.kubelet)
             return replace(shape, add=spec.added, only="hosts" if spec.only else "cluster")
         members = {}
         for name, member in spec.federation.members.items():

@@ -112,7 +112,7 @@ async def _with_holders(step: Step, resolver: TargetResolver) -> Step:
     if not any(may_be_pod(term) for each in targets for term in each.included):
         return step
     step = replace(step, args={**step.args, "targets": tuple([await resolver.with_holders(each) for each in targets])})
-    for each in refusals(step):
+    for each in refusals(step, master_nodes=resolver.context.spec.master_nodes):
         raise UsageError(each.text, place=step.place, remedy=each.advice.sentence)
     return step
 

@@ -54,6 +54,14 @@ def free_machine(context: RunContext, member: str) -> str:
     return next((machine for machine in candidates if machine not in taken), "")
 
 
+async def etcd_objection(context: RunContext, instead_of: str = "") -> str:
+    """Says why etcd would refuse a new member now (its `strict-reconfig-check`), or returns ""."""
+    statuses = await context.world.host_statuses()
+    staying = (name for name in context.members if name in statuses and name != instead_of)
+    away = [name for name in staying if statuses[name].state != "running"]
+    return f"etcd would refuse a new member while it cannot reach {' and '.join(away)}" if away else ""
+
+
 async def add_member(
     context: RunContext,
     admin: AdminClient,
@@ -129,6 +137,8 @@ async def _rescue_apiservers(context: RunContext) -> None:
 
 async def add_workers(context: RunContext, machines: Sequence[str]) -> list[str]:
     """Starts the hosts of new workers, and returns their names. The nodes get Ready a moment later."""
+    for machine in machines:
+        context.spec.check_worker(machine)
     if context.environment.certify is not None:
         context.environment.certify(machines)
     hosts = [p for machine in machines for p in worker_hosts(context.spec, machine, context.environment.folders)]

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.node_hosts import kubelet_of
 from cluster._experiments.execution.context import OBSERVER, RunContext
 from cluster._experiments.scenario import pod_query
 from cluster._experiments.scenario.model import PodQuery
@@ -57,7 +58,7 @@ async def ask(context: RunContext, pods: Sequence[Object], query: PodQuery, time
 
     async def one(pod: Object) -> Answer:
         node = views.pod_node(pod)
-        kubelet = f"kubelet-{node.rpartition('-')[2]}"
+        kubelet = kubelet_of(node)
         names = [each["name"] for part in ("containers", "initContainers") for each in pod["spec"].get(part) or ()]
         if query.container and query.container not in names:
             return Answer(pod, None, f"has no container {query.container} (it has {', '.join(names)})")

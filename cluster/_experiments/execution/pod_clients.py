@@ -15,6 +15,7 @@ from typing import Any, Protocol
 
 from cluster._base.addresses import split_machine
 from cluster._base.errors import StatusError
+from cluster._base.node_hosts import kubelet_of
 from cluster._experiments.execution.context import OBSERVER
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.workloads.http_simulated import DATA_PATH
@@ -126,7 +127,7 @@ class PodClients:
             await self._leave(name)
         host, (_, number) = await context.world.join(name, node), split_machine(node)
         rule = "container-started" if attempt == "0" else "container-restarted"
-        start = Earlier(f"kubelet-{number}", subject_of("Pod", pod), rule, {"container": container})
+        start = Earlier(kubelet_of(node), subject_of("Pod", pod), rule, {"container": container})
         kinds = ", ".join(kind for entry in stated for kind in entry.client.kinds)
         record(host, Decision(CAPACITY, LISTS, {"kinds": kinds}, (start,)))
         client = context.api_client(Rpc(host), apiservers(context.spec, number), TIMEOUT)

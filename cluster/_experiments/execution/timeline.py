@@ -343,7 +343,7 @@ class Timeline:
             fault = ActiveFault(number, step.name, result, in_force_at=self._log.now())
             self._active_faults.append(fault)
             if step.lasting > 0:
-                fault.expires = max(since, act.since) + step.lasting
+                fault.expires = max(since, act.since, result.lasts_from) + step.lasting
                 self._spawn(self._undo_at(fault, fault.expires), self._tasks, path)
 
     async def _act(self, act: ActionContext) -> ActionResult:

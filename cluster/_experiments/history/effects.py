@@ -13,6 +13,8 @@ EffectKind = Literal[
     "started",
     "strained",
     "powered off",
+    "shut down",
+    "runtime failed",
     "cut at a call",
     "containers ended",
     "joined",

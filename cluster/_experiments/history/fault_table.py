@@ -132,11 +132,30 @@ def _kill(fault: FaultRecord, *, lingers: bool = False) -> Iterator[Effect]:
         yield _effect(fault, "wiped")
 
 
-def _restart(fault: FaultRecord) -> Iterable[Effect]:
-    return _kill(fault, lingers=True)
+def _restart(fault: FaultRecord) -> Iterator[Effect]:
+    if _is_graceful(fault):
+        yield _effect(fault, "shut down", lingers=True)
+    yield from _kill(fault, lingers=True)
+
+
+def _is_graceful(fault: FaultRecord) -> bool:
+    return fault.args.get("way") == "graceful"
+
+
+def _shut_down(fault: FaultRecord) -> Iterator[Effect]:
+    """The machines serve while their pods end. They are off from the end of their first host on."""
+    off = _effect(fault, "powered off")
+    off = replace(off, since=min((absence.since for absence in fault.absences or ()), default=off.since))
+    yield replace(_effect(fault, "shut down", lingers=True), until=off.since)
+    yield off
+    yield from _absent(fault, "ended")
+    yield _effect(fault, "containers ended")
 
 
 def _power_off(fault: FaultRecord) -> Iterator[Effect]:
+    if _is_graceful(fault):
+        yield from _shut_down(fault)
+        return
     yield _effect(fault, "powered off")
     yield from _absent(fault, "ended")
     yield _effect(fault, "containers ended")
@@ -244,6 +263,7 @@ def _api(fault: FaultRecord) -> Iterable[Effect]:
     return [_effect(fault, _OF_APIS.get(str(fault.args.get("way")), "refusing"))]
 
 
+_POWER_WORDS = {"graceful": "was shut down"}
 NATURES: Mapping[str, Nature] = {
     "partition": Nature("network", _losing),
     "isolate": Nature("network", _losing, "was cut off"),
@@ -267,7 +287,10 @@ NATURES: Mapping[str, Nature] = {
     "stress": Nature("process", _just("strained")),
     "idle": Nature("process", _just("ended"), ending="made idle"),
     "ambush": Nature("process", _just("ambushed"), "was ambushed"),
-    "poweroff": Nature("machine", _power_off, "was powered off", ended_by=("poweron", "restart")),
+    "poweroff": Nature(
+        "machine", _power_off, "was powered off", words_by_way=_POWER_WORDS, ended_by=("poweron", "restart")
+    ),
+    "runtime": Nature("machine", _just("runtime failed"), "had no working container runtime", counts="node"),
     "poweron": Nature("machine", _just("started")),
     "crashPoint": Nature("machine", _crash_point, "was powered off"),
     "join": Nature("machine", _just("joined")),

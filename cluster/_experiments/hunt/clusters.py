@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from random import Random
 from typing import Any
 
@@ -198,6 +199,10 @@ def _bad_disk(rng: Random, stage: Stage) -> list[Entry]:
     return [{"sequence": entries}] if has_own_raft(stage) else []
 
 
+def _in_way(action: str, *ways: str) -> Callable[[Random, Stage], list[Entry]]:
+    return lambda rng, stage: [{action: name, "way": rng.choice(ways)} for name in _worker(rng, stage)]
+
+
 _FAULTS: Mapping[str, Fault] = {
     "crash": lasting(
         "A component is killed, or all apiservers are.",
@@ -324,6 +329,18 @@ _FAULTS: Mapping[str, Fault] = {
         "A worker is lost whose name is in a pod template.", (4, 14), _pinned_worker_lost, NODE_NOTICED
     ),
     "worker-and-quorum-lost": Fault("A pinned pod's worker is lost, and then the quorum.", _worker_and_quorum_lost),
+    "master-lost": lasting(
+        "A master loses power.", (5, 25), lambda rng, stage: [{"poweroff": _master(rng, stage)}], NODE_EVICTED
+    ),
+    "program-hangs": lasting(
+        "A program of a master is paused, at times until its liveness probe has failed.",
+        (2, 12),
+        lambda rng, stage: [{"pause": _master(rng, stage, rng.choice(("apiserver", "scheduler", "store")))}],
+    ),
+    "shut-down": lasting("A worker is shut down in order.", (1, 25), _in_way("poweroff", "graceful"), NODE_EVICTED),
+    "runtime-fails": lasting(
+        "A worker's container runtime is down or hangs.", (1, 25), _in_way("runtime", "down", "hang"), NODE_EVICTED
+    ),
     "tainted": Fault("A worker gets a NoExecute taint by hand.", _tainted),
     "scaled": edits.SCALE,
     "rollout": edits.ROLLOUT,
@@ -338,7 +355,7 @@ def _theme(doc: str, faults: str, share: float = 1.0, **more: float) -> Theme:
     return Theme(doc, {"scaled": each, "rollout": each, "pod-deleted": each} | weights | more, share)
 
 
-_ALONE, _TIMERS = "one-at-a-time", "timers"
+_ALONE, _TIMERS, _MACHINES = "one-at-a-time", "timers", "machines"
 _MIXED = """crash freeze power-cut machine-cut-off split lossy slow copies api-errors stale-apiserver between-writes
 between-volume-writes containers-crash drained scaled rollout pod-deleted"""
 _THEMES: Mapping[str, Theme] = {
@@ -388,13 +405,26 @@ _THEMES: Mapping[str, Theme] = {
         with_first=0.8,
         on_request=True,
     ),
+    _MACHINES: replace(
+        _theme(
+            "Masters are nodes, machines shut down and runtimes fail. It is drawn only if `themes` names it.",
+            "master-lost program-hangs shut-down runtime-fails worker-lost kubelet-restarts containers-crash",
+        ),
+        on_request=True,
+    ),
 }
 
 # ── settings ──
 
 
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
-    few = stage.theme not in ("leaders", "caches", "store", _TIMERS)  # these need several apiservers and candidates
+    few = stage.theme not in (
+        "leaders",
+        "caches",
+        "store",
+        _TIMERS,
+        _MACHINES,
+    )  # these need several apiservers and candidates
     found: dict[str, Any] = {
         "cluster.masters": 3 if rng.random() < (0.125 if few else 0.67) else 1,
         "cluster.journal": "events",
@@ -410,6 +440,9 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     if stage.theme == "store" and has_own_raft(stage):
         sizes = {"snapshot_entries": (20, 100), "retain_entries": (0, 10), "keep_revisions": (30, 150)}
         found |= {f"cluster.options.{name}": rng.choice(values) for name, values in sizes.items()}
+    if stage.theme == _MACHINES:
+        periods = {"shutdownGracePeriod": f"{rng.choice((2, 6))}s", "shutdownGracePeriodCriticalPods": "1s"}
+        found |= {"cluster.masterNodes": True, "cluster.kubelet": periods}
     own = stage.has("cluster.objects") or stage.has("timeline") or not stage["cluster.workers"]
     if stage.theme == _TIMERS and not own:
         return found | _with_pinned_pod(rng, stage)
@@ -477,7 +510,7 @@ def _time_to_recover(stage: Stage) -> float:
 
 _ALWAYS = """one-incarnation addresses-distinct own-status created-once bound-once no-overcommit status-apart
 one-holder-per-lease steady-state ready-again garbage-collected scheduled-if-it-fits""".split()
-_LOSE_NODES = {"poweroff", "isolate", "partition"}
+_LOSE_NODES = {"poweroff", "runtime", "isolate", "partition"}
 _END_PODS = {"delete", "drain", "evict", "scale", "patch"}
 _BY_KIND = {
     "one-running-pod-per-identity": ("StatefulSet",),

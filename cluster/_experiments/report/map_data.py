@@ -12,6 +12,8 @@ from cluster._world.timer_notes import TIMER
 
 Object = Mapping[str, Any]
 Shown = dict[str, Any]
+_LONGEST_REASON = 25
+"""Characters of a kubelet's message that fit on a card."""
 _ENDS_PROCESS = ("boot", "crash", "exit", "exited", "remove")
 TIMER_EVENTS = frozenset((TIMER, *_ENDS_PROCESS))
 
@@ -33,8 +35,12 @@ def pod_on_map(pod: Object) -> Shown:
 
 
 def node_on_map(node: Object) -> Shown:
+    ready = meta.condition(node, "Ready") or {}
+    message = str(ready.get("message", "")).removeprefix("[")  # a kubelet lists several reasons in brackets
+    own_word = {"why": message[:_LONGEST_REASON]} if ready.get("status") == "False" else {}
     return {
-        "ready": str((meta.condition(node, "Ready") or {}).get("status", "Unknown")),
+        **own_word,
+        "ready": str(ready.get("status", "Unknown")),
         "off": views.node_unschedulable(node),
         "taints": [f"{taint.get('key', '')}:{taint.get('effect', '')}" for taint in views.taints(node)],
     }

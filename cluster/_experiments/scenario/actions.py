@@ -150,6 +150,13 @@ _POWER_CUT = {
     "unsynced": FieldSpec("word", "what becomes of the writes that were not synced", "lost", choices=UNSYNCED),
     "order": FieldSpec("word", "when a new name is safe: after a sync of its folder, or any", "posix", choices=ORDERS),
 }
+ABRUPT, GRACEFUL = "abrupt", "graceful"
+_WAY_DOWN = FieldSpec(
+    "word",
+    "`graceful`: whole machines shut down in order, and the next entry waits for that",
+    ABRUPT,
+    choices=(ABRUPT, GRACEFUL),
+)
 FIRST = "(first)"
 """Stands for the name of each pod's first container."""
 CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{FIRST}`", ())
@@ -371,6 +378,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "targets": _targets_field("hosts or pods"),
             "disk": FieldSpec("word", "disk at the next boot", "keep", choices=("keep", "wipe")),
             "containers": CONTAINERS,
+            "way": _WAY_DOWN,
         },
         ends="down",
     ),
@@ -429,9 +437,19 @@ ACTIONS: Mapping[str, ActionSpec] = {
     "poweroff": ActionSpec(
         "Cut the power of machines: all their hosts and containers end at once, and disks lose what was not synced.",
         "machine",
-        {"targets": _targets_field("machines, or pods for their nodes"), **_POWER_CUT},
+        {"targets": _targets_field("machines, or pods for their nodes"), **_POWER_CUT, "way": _WAY_DOWN},
         reversible=True,
         holds="off",
+    ),
+    "runtime": ActionSpec(
+        "Let the container runtime of nodes fail. Their kubelets and their containers go on.",
+        "machine",
+        {
+            "targets": _targets_field("workers"),
+            "way": FieldSpec("word", "it refuses requests, or never answers", "down", choices=("down", "hang")),
+        },
+        reversible=True,
+        needs_workers=True,
     ),
     "crashPoint": ActionSpec(
         "Cut the power of a pod's node right after the n-th call on its volumes, power it on again, and wait until the "

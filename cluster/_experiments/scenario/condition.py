@@ -22,6 +22,7 @@ from dataclasses import replace
 
 from cluster._base.cluster_names import MEMBERS, split
 from cluster._base.errors import UsageError
+from cluster._base.node_hosts import node_of_host
 from cluster._experiments.scenario import object_condition, pod_query, target
 from cluster._experiments.scenario.condition_subjects import OF_THE_WHOLE, SUBJECTS, Predicate
 from cluster._experiments.scenario.model import Condition
@@ -288,14 +289,10 @@ def _checked_name(subject: str, name: str, written: str) -> str:
 
 
 def _node(name: str, written: str) -> str:
-    """A node's name, or a role: a host of a worker means its node."""
+    """A node's name, or a role: a kubelet or a proxy means its node."""
     target.parse(name)
-    if match := _HOST.fullmatch(name):
-        if match[1] not in ("kubelet", "proxy"):
-            raise UsageError(
-                f"{name} is on a master, and masters are no nodes, in {written!r}", remedy="such as worker-1"
-            )
-        return f"worker-{match[2]}"
-    if name.startswith("master-"):
-        raise UsageError(f"{name} is a master, and masters are no nodes, in {written!r}", remedy="such as worker-1")
+    if node := node_of_host(name):
+        return node
+    if _HOST.fullmatch(name):
+        raise UsageError(f"{name} is a program of a master, and no node, in {written!r}", remedy="such as worker-1")
     return name

@@ -8,7 +8,7 @@ from cluster._experiments.scenario.yaml_source import YamlPart
 _NETWORK = ("delay", "loss", "bandwidth")
 _CUT = ("isolate", "partition")
 ACTIONS_BY_KIND: dict[str, tuple[str, ...]] = {
-    "node_scenarios": ("poweroff", "restart", "kill"),
+    "node_scenarios": ("poweroff", "restart", "kill", "runtime"),
     "cluster_shut_down_scenario": ("poweroff",),
     "zone_outage": ("poweroff", "isolate"),
     "time_scenarios": ("clockJump",),
@@ -31,6 +31,10 @@ ACTIONS_BY_KIND: dict[str, tuple[str, ...]] = {
 }
 """Krkn's files have no common header. A kind is known by a field, or by the `id` of an item of the file's list.
 `kraken` marks the configuration that lists the other files."""
+_NODE_ACTIONS = (
+    ". A node that stops is `poweroff` and one that reboots is `restart`, both with `way: graceful` unless it crashes; "
+    "a stopped kubelet is `kill`, and a terminated node is `leave`"
+)
 
 
 def refuse(document: YamlPart) -> None:
@@ -41,6 +45,8 @@ def refuse(document: YamlPart) -> None:
     remedy = "write a scenario, as in docs/guides/scenarios.md"
     if actions := ACTIONS_BY_KIND[kind]:
         remedy += f", with one of these actions: {', '.join(actions)}"
+    if kind == "node_scenarios":
+        remedy += _NODE_ACTIONS
     raise UsageError("this is a file of Krkn, which Capstan does not run", place=document.place, remedy=remedy)
 
 

@@ -227,12 +227,13 @@ class ClusterShape:
     """Whether the simulator leaves out periodic work that no fault concerns."""
     scheduler_ties: str = "random"
     kubelet: Mapping[str, Any] = field(default_factory=dict)
-    """Fields of a KubeletConfiguration for all workers."""
+    """Fields of a KubeletConfiguration for all nodes."""
     apiserver: ApiserverLoad | None = None
     timers: Mapping[str, float] = field(default_factory=dict)
     """Maps the timers that differ from the profile's to seconds, by their names in `cluster._base.timers`."""
     add: Mapping[str, AddedHosts] = field(default_factory=dict)
     """The hosts that run functions of the user's, by their kind. Their files are named from the scenario's folder."""
+    master_nodes: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,14 @@ from pathlib import Path, PurePath
 from typing import Any
 
 from cluster._base import units
-from cluster._base.config import ALL_STORE_FLAGS, ONE_HISTORY, RAFTOS_REPAIRS, WORKER_CAPACITY, engine_for
+from cluster._base.config import (
+    ALL_STORE_FLAGS,
+    ONE_HISTORY,
+    RAFTOS_REPAIRS,
+    WORKER_CAPACITY,
+    WORKERS_BESIDE_MASTERS,
+    engine_for,
+)
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for, version_in
 from cluster._experiments.scenario import (
@@ -217,10 +224,19 @@ def _with_check_of_states(scenario: Scenario) -> Scenario:
 def _check_kubelet(shape: ClusterShape) -> None:
     if not shape.kubelet:
         return
-    if shape.only == "store" or not shape.workers:
+    if shape.only == "store" or not (shape.workers or shape.master_nodes):
         raise UsageError("this cluster has no kubelets", remedy="leave it out")
+    if shape.master_nodes:
+        settings_of(shape.kubelet, WORKER_CAPACITY)
     for number in range(shape.workers):
         settings_of(shape.kubelet, {**WORKER_CAPACITY, **shape.capacity.get(f"worker-{number}", {})})
+
+
+def _check_master_nodes(shape: ClusterShape) -> None:
+    if shape.master_nodes and (shape.only != "cluster" or shape.members is not None):
+        raise UsageError("only the masters of a single, whole cluster can be Nodes", remedy="leave it out")
+    if shape.master_nodes and shape.workers > WORKERS_BESIDE_MASTERS:
+        raise UsageError(f"it goes with at most {WORKERS_BESIDE_MASTERS} workers", remedy="leave it out")
 
 
 def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
@@ -266,7 +282,7 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         if "members" in found or "members" not in given:
             reading.problems.add(given[name], text, remedy)
     checks = {"replace": check_replace, "options": check_options, "kubelet": _check_kubelet, "timers": check_timers}
-    for name, check in checks.items():
+    for name, check in {**checks, "masterNodes": _check_master_nodes}.items():
         try:
             check(ClusterShape(**found))
         except UsageError as error:

@@ -103,7 +103,10 @@ CLUSTER: Mapping[str, FieldSpec] = {
         "default: cpu 4, memory 8Gi, ephemeral-storage 100Gi",
         {},
     ),
-    "kubelet": FieldSpec("mapping", "reserves and thresholds, such as {evictionHard: {memory.available: 1Gi}}", {}),
+    "kubelet": FieldSpec(
+        "mapping", "as `up --kubelet`: reserves, thresholds of evictions, and `shutdownGracePeriod`", {}
+    ),
+    "masterNodes": FieldSpec("flag", "as `up --master-nodes`: the masters are Nodes, as under kubeadm", False),
     "startup": FieldSpec(
         "duration", "in the simulator, time until a container without a readiness or startup probe listens", 0.0
     ),
@@ -113,6 +116,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
 SHAPE_NAMES = {
     "trackVolumes": "track_volumes",
     "podNetwork": "pod_network",
+    "masterNodes": "master_nodes",
     "skipRoutine": "skip_routine",
     "schedulerTies": "scheduler_ties",
 }

@@ -30,6 +30,8 @@ def _obstacles(scenario: Scenario, world: str, steps: Iterable[Step], conditions
         yield "real processes"
     if scenario.nemesis is not None:
         yield "a hunt, which has to test the routine too"
+    if scenario.shape.master_nodes:
+        yield "masters that are Nodes"
     if scenario.shape.members:
         yield "a federation"
     # The routine goes on for a fixed time after a fault, which outlasts only timers up to Kubernetes' own.
@@ -37,5 +39,7 @@ def _obstacles(scenario: Scenario, world: str, steps: Iterable[Step], conditions
     longer = (name for name in timers if excess("kubernetes", timers, {name: 1}))
     yield from (f"a {name} longer than Kubernetes' own" for name in longer)
     yield from (f"the check {each.check}" for each in scenario.checks if each.check in CHECKS_OF_LEASES)
-    yield from (f"the action {step.action}" for step in steps if ACTIONS[step.action].group in RAFT_GROUPS)
+    for step in steps:
+        if ACTIONS[step.action].group in RAFT_GROUPS or step.action == "runtime":
+            yield f"the action {step.action}"
     yield from (f"the condition {each.text!r}" for each in conditions if each.subject in _SUBJECTS)

@@ -10,12 +10,14 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from cluster._base.cluster_names import HUB, split
-from cluster._experiments.scenario.actions import ACTIONS, DISK_FAULTS
+from cluster._base.node_hosts import node_of_host
+from cluster._experiments.scenario.actions import ACTIONS, DISK_FAULTS, GRACEFUL
 from cluster._experiments.scenario.model import Step, Target, TargetTerm
 from cluster._experiments.scenario.target import COMPONENTS, ROLES, describe, is_pod, may_be_pod
 from cluster._world.container_rules import DAMAGES, SYNC_WAYS
 
-ON_WORKERS = ("leave", "cordon", "drain")
+ON_NODES = ("cordon", "drain", "runtime")
+ON_WORKERS = ("leave", *ON_NODES)
 ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to", "loseDisk": "targets"}
 ONLY_ON_PODS = ("dns", "http", "evict", "crashPoint", "idle", "delete")
 NUMBERED = re.compile(rf"({'|'.join(COMPONENTS)}|master|worker)-(\d+)", re.ASCII)
@@ -57,6 +59,8 @@ def kind_of(term: TargetTerm) -> str:
     """Returns "pod", "worker", "master" or the name of a component, or "" if only a running cluster can tell."""
     if ROLES[term.role].gives == "pods":
         return "worker" if term.machine else "pod"
+    if term.role == "name" and node_of_host(term.arg).startswith("master-"):
+        return "master" if term.machine else term.arg.rpartition("-")[0]
     if term.role == "name":
         kind = match[1] if (match := NUMBERED.fullmatch(split(term.arg)[1])) else ""
     else:
@@ -73,6 +77,7 @@ def needs_tracked_volumes(step: Step) -> bool:
         is_of_volumes = args.get("way") not in (*DAMAGES, "permissions")
     else:
         is_cut = step.action in ("poweroff", "loseUnsynced") and args.get("unsynced") != "kept"
+        is_cut = is_cut and args.get("way") != GRACEFUL
         is_of_volumes = is_cut or step.action == "crashPoint" or args.get("disk") in ("synced", "torn")
     return is_of_volumes and any(map(_may_have_containers, _terms(args.get("targets") or ())))
 
@@ -104,13 +109,17 @@ def _terms(targets: Iterable[Target]) -> list[TargetTerm]:
     return [term for target in targets for term in target.included]
 
 
-def refusals(step: Step) -> Iterator[Refusal]:
+def refusals(step: Step, *, master_nodes: bool = False) -> Iterator[Refusal]:
     """Yields what is wrong with the kinds of an entry's targets."""
     name = ON_MEMBERS.get(step.action, "targets")
     terms = _terms(step.args.get(name) or ())
     if not terms or any(map(may_be_pod, terms)):  # the injector asks again when it knows the holder
         return
-    if step.action in ONLY_ON_PODS:
+    if master_nodes and step.action in (*ON_NODES, "stress"):
+        terms = [term for term in terms if kind_of(term) != "master"]
+    if _reboots_a_part(step, terms):
+        yield Refusal(f"way: {GRACEFUL} is for whole machines", Advice(without=("way",)))
+    elif step.action in ONLY_ON_PODS:
         if not all(map(is_pod, terms)):
             yield Refusal("this action is for pods", Advice("name pods, such as", fields={name: _EXAMPLE_POD}))
     elif step.action == "stress" and any(kind_of(term) not in ("pod", "worker") for term in terms):
@@ -119,6 +128,11 @@ def refusals(step: Step) -> Iterator[Refusal]:
         yield from _of_one_kind(step.action, name, terms)
     elif ACTIONS[step.action].group != "network" and step.action not in ("poweroff", "poweron"):
         yield from _of_pods(step, terms) if any(map(is_pod, terms)) else _of_hosts(step, terms)
+
+
+def _reboots_a_part(step: Step, terms: list[TargetTerm]) -> bool:
+    is_reboot = step.action == "restart" and step.args.get("way") == GRACEFUL
+    return is_reboot and any(kind_of(term) not in ("", "master", "worker") for term in terms)
 
 
 def _of_one_kind(action: str, name: str, terms: list[TargetTerm]) -> Iterator[Refusal]:

@@ -15,6 +15,7 @@ from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS, in_world, split
 from cluster._base.errors import UsageError
+from cluster._base.node_hosts import node_of_host
 from cluster._experiments.scenario import added, crash_states
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.federation import member_shape
@@ -46,6 +47,9 @@ MIN_SHAPE_SIZES = {
 LEADERLESS = ("eventual",)
 _MANY = 1_000_000
 _NO_HUB = "cluster.members: [east, west], or give the command to a running hub"
+
+
+_MASTER_NODES = "such as worker-1; or make the masters Nodes, with cluster.masterNodes or `up --master-nodes`"
 
 
 @dataclass(frozen=True, slots=True)
@@ -250,6 +254,8 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
         return f"{cluster}: {problem[0]}", problem[1]
     if name in extent.federation:
         return f"{name} is a cluster, and no host or machine", f"write cluster:{name}"
+    if (node := node_of_host(name)).startswith("master-"):
+        return _name(node, extent) if extent.shape.master_nodes else (f"this cluster has no {name}", _MASTER_NODES)
     match = NUMBERED.fullmatch("cloud-0" if name == "cloud" else name)
     if match is None:
         known = [n for kind in (*COMPONENTS, "master", "worker", *extent.shape.add) for n in _all(kind, extent)[:50]]
@@ -344,6 +350,8 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
     if extent.shape.members is not None and condition.subject in ("node", "nodes", "pod", "pods", "endpoints"):
         example = next(iter(extent.shape.members), "NAME")
         return [(f"a hub has no nodes and no pods: {condition.text!r}", f"add `in {example}` or `in members`")]
+    if master := _master_as_node(condition, extent):
+        return [(f"{master} is a master, and masters are no nodes, in {condition.text!r}", _MASTER_NODES)]
     names = []
     if condition.subject in ("node", "host", "machine", "role", "nodes") and condition.name:
         names.append(condition.name)
@@ -364,6 +372,16 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
         if (w := _check_term(atom, extent)) is not None:
             found.append(w)
     return found
+
+
+def _master_as_node(condition: Condition, extent: ClusterExtent) -> str:
+    """Returns a master that the condition takes for a node, in a cluster where it is none."""
+    nodes = [condition.name] if condition.subject == "node" else []
+    if condition.subject == "pods":
+        nodes.append(condition.where)
+    if condition.predicate == "is on":
+        nodes.append(str(condition.value))
+    return "" if extent.shape.master_nodes else next((name for name in nodes if name.startswith("master-")), "")
 
 
 def _check_of_hub(condition: Condition, extent: ClusterExtent) -> list[Problem]:
@@ -388,7 +406,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     yield from _own_targets(step, extent)
     if step.action == "partition":
         yield from _partition(step, extent)
-    yield from ((each.text, each.advice.sentence) for each in refusals(step))
+    yield from ((each.text, each.advice.sentence) for each in refusals(step, master_nodes=extent.shape.master_nodes))
     yield from _FIELD_PROBLEMS[step.action](step) if step.action in _FIELD_PROBLEMS else ()
     if step.action == "api":
         if step.args.get("code") not in (429, 500, 503, 504):
@@ -516,6 +534,7 @@ _FIELD_PROBLEMS: Mapping[str, Callable[[Step], Iterator[Problem]]] = {
     "stress": _stress,
     "disk": _disk,
     "crashPoint": _crash_point,
+    "poweroff": lambda step: ignored_fields(step),
 }
 _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
     "disk": {
@@ -524,6 +543,7 @@ _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
         **dict.fromkeys(("calls", "errno"), ("full", "write-error", "sync-error", "slow", "error")),
     },
     "cloud": {"by": ("slow",)},
+    "poweroff": dict.fromkeys(("unsynced", "order"), ("abrupt",)),
     "api": {
         "by": ("slow",),
         "code": ("error",),

@@ -9,6 +9,7 @@ from functools import cache, partial
 
 from cluster._base.cluster_names import split
 from cluster._base.config import REPAIRED_RAFTOS
+from cluster._base.node_hosts import STATIC_PODS
 from cluster._experiments.why.answer import YOU, YOUR_MACHINE, Message, Step
 from cluster._experiments.why.chain import Link, derived, fault_link
 from cluster._experiments.why.change_index import Write, kind_of, name_of
@@ -364,11 +365,23 @@ class Causes:
             return derived(step, origin="request", clause="you stopped the cluster with `down`")
         if fault := self.indexes.processes.fault_behind(downtime):
             return fault_link(fault)
+        if stop := self._stop_by_kubelet(downtime):
+            return self.decided(stop)
         text = "was paused" if downtime.is_pause else "ended"
         step = Step(time, host, f"{text}: {downtime.error}" if downtime.error else text, downtime.event)
         if downtime.error and (found := self.indexes.obstacles.of_disk(host, instant(time))):
             return derived(step, self.obstructed(found))
         return derived(step, origin="end of record", clause=f"{host} {text}")
+
+    def _stop_by_kubelet(self, downtime: Downtime) -> Noted | None:
+        """Returns the decision of a master's kubelet to end this boot of one of its programs."""
+        processes, host = self.indexes.processes, downtime.host
+        program = STATIC_PODS.get(component_of(host))
+        if program is None or downtime.event not in ("crash", "exited"):
+            return None
+        pod = f"Pod/kube-system/{program}-{processes.machines.get(host)}"
+        last = self.indexes.decisions.last(pod, downtime.since, "container-stopped", "container-restarted")
+        return last if last and last.decision.rule == "container-stopped" else None
 
     def blocked(self, host: str, at: float) -> list[Link]:
         """Returns what keeps the host from acting at that time."""

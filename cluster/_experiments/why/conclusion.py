@@ -7,6 +7,7 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import NamedTuple
 
+from cluster._base.node_hosts import node_of_host
 from cluster._experiments.why.answer import YOU, Answer, Difference, Origin, Root, Step
 from cluster._experiments.why.chain import Graph, Link, Part, State
 from cluster._experiments.why.change_index import Write, kind_of
@@ -43,7 +44,8 @@ def answer_of(subject: str, state: State, machines: Mapping[str, str]) -> Answer
     faults = sorted((link.fault for link in links if link.fault), key=attrgetter("since"))
     steps = list(_in_order(links, graph))
     end = max((step.time for step in steps), default=0.0)
-    steps = sorted([*_heals(faults, end), *steps], key=attrgetter("time"))
+    healed = [fault for fault in faults if not _is_ended_by_kubelet(fault, steps)]
+    steps = sorted([*_heals(healed, end), *steps], key=attrgetter("time"))
     if explained:
         headline, roots = _of_parts(state, explained, _outer_cause(links, graph, machines))
     else:
@@ -62,6 +64,13 @@ def _in_order(links: Sequence[Link], graph: Graph) -> Iterator[Step]:
         time = max([link.step.time, *(times[cause] for cause in graph.causes[link.key] if cause in times)])
         times[link.key] = time
         yield link.step if time == link.step.time else replace(link.step, time=time)
+
+
+def _is_ended_by_kubelet(fault: Fault, steps: Sequence[Step]) -> bool:
+    """The pause of a master's program ends with the process that its kubelet has stopped."""
+    stops = (step for step in steps if step.rule == "container-stopped" and fault.is_in_force(step.time))
+    is_pause = any(effect.kind == "stopped" for effect in fault.effects)
+    return is_pause and any(node_of_host(step.host).startswith("master-") for step in stops)
 
 
 def _heals(faults: Sequence[Fault], end: float) -> Iterator[Step]:

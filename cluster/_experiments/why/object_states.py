@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile
 
+from cluster._base.node_hosts import CONTROL_PLANE_ROLE
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE, Causes
 from cluster._experiments.why.chain import Link, State, derived
@@ -194,7 +195,8 @@ def _node(causes: Causes, node: ObjectHistory, at: float) -> State:
     subject, name, changes = node.subject, name_of(node.subject), causes.indexes.changes
     readiness, taints = node.last(at, "created", "ready"), node.value(at, "taints") or ()
     revision = node.latest(at).change.revision
-    tainting = {key.removeprefix("node.kubernetes.io/"): changes.tainting(subject, revision, key) for key in taints}
+    keys = [key for key in taints if key != CONTROL_PLANE_ROLE]  # a master always has that one
+    tainting = {key.removeprefix("node.kubernetes.io/"): changes.tainting(subject, revision, key) for key in keys}
     if readiness is not None and not readiness.change.aspects.get("ready"):
         links = causes.written(readiness, tainting.get("unreachable"), tainting.get("not-ready"))
         if at == readiness.time:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from operator import attrgetter
 
+from cluster._base.node_hosts import kubelet_of as kubelet_of
 from cluster._experiments.history.effects import ON_LINKS, Effect, EffectKind
 from cluster._experiments.why.evidence import Evidence, Fault
 from cluster._world.journal import Record
@@ -33,10 +34,6 @@ class Downtime:
     @property
     def is_pause(self) -> bool:
         return self.event == "pause"
-
-
-def kubelet_of(node: str) -> str:
-    return f"kubelet-{node.rpartition('-')[2]}"
 
 
 def component_of(host: str) -> str:

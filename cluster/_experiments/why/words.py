@@ -16,6 +16,7 @@ from cluster._world.starvation import measurement_text
 _MAX_LISTED = 3
 _EFFECTS: Mapping[EffectKind, str] = {
     "powered off": "{names} lost power",
+    "runtime failed": "the container runtime{s} of {names} had failed",
     "removed": "{names} {was} removed",
     "ended": "{names} {was} killed",
     "stopped": "{names} {was} paused",
@@ -85,6 +86,9 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
     targets = {effect.kind: effect.targets for effect in fault.effects}
     if "cordoned" in targets and "evicted" in targets:
         return _about(targets["cordoned"], "{names} {was} drained")
+    if "shut down" in targets:
+        nodes = sorted({machines.get(name, name) for name in targets["shut down"]})
+        return _about(nodes, "{names} {was} shut down" if "powered off" in targets else "{names} {was} rebooted")
     if "ended" in targets and fault.ending:
         return _about(_targets(fault, "ended", machines), "{names} {was} " + fault.ending)
     for kind, words in _EFFECTS.items():
@@ -135,6 +139,7 @@ def _cut_clause(cuts: Sequence[Effect], machines: Mapping[str, str]) -> str:
 def heal_text(fault: Fault) -> str:
     """It is empty for a fault that was a single act."""
     lasting = (*ON_LINKS, *NOT_RUNNING, "powered off", "cordoned", "refusing", "stale", "disk slowed", "disk failing")
+    lasting += ("runtime failed",)
     if any(effect.kind in lasting and not effect.lingers for effect in fault.effects):
         return f"ended the fault: {fault.text}"
     return ""

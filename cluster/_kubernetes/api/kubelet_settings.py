@@ -1,4 +1,4 @@
-"""Reads the fields of a KubeletConfiguration that reserve resources and set the thresholds of evictions."""
+"""Reads the fields of a KubeletConfiguration that Capstan has: reserves, thresholds, and those of shutdowns."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import Any
 from cluster._base import units
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api import quantity
+from cluster._kubernetes.api.shutdown_settings import SHUTDOWN_FIELDS, ShutdownPeriod, shutdown_periods
 
 MEMORY, STORAGE = "memory", "ephemeral-storage"
 SIGNALS = {"memory.available": MEMORY, "nodefs.available": STORAGE, "imagefs.available": STORAGE}
@@ -29,7 +30,7 @@ _DEFAULT_HARD = {"memory.available": "100Mi", "nodefs.available": "10%", "imagef
 _RESERVES = ("systemReserved", "kubeReserved")
 _BY_SIGNAL = ("evictionHard", "evictionSoft", "evictionSoftGracePeriod", "evictionMinimumReclaim")
 _TRANSITION, _POD_GRACE = "evictionPressureTransitionPeriod", "evictionMaxPodGracePeriod"
-_FIELDS = (*_BY_SIGNAL, _TRANSITION, _POD_GRACE, *_RESERVES)
+_FIELDS = (*_BY_SIGNAL, _TRANSITION, _POD_GRACE, *_RESERVES, *SHUTDOWN_FIELDS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +69,7 @@ class KubeletSettings:
     transition_period: float | None
     """None stands for the default, which follows the profile."""
     max_pod_grace: float
+    shutdown: tuple[ShutdownPeriod, ...] = ()
 
 
 def settings_of(stated: Mapping[str, Any], capacity: Mapping[str, str]) -> KubeletSettings:
@@ -75,7 +77,8 @@ def settings_of(stated: Mapping[str, Any], capacity: Mapping[str, str]) -> Kubel
     for name in stated:
         if name not in _FIELDS:
             raise UsageError(f"the kubelet has no setting {name!r}", remedy=f"one of {', '.join(_FIELDS)}")
-    stated = _without_nulls(stated)
+    shutdown = shutdown_periods(stated)
+    stated = {field: value for field, value in _without_nulls(stated).items() if field not in SHUTDOWN_FIELDS}
     whole = Counter(quantity.resources(capacity))
     room = _room(stated, whole)
     thresholds = _thresholds(stated, whole, room)
@@ -94,6 +97,7 @@ def settings_of(stated: Mapping[str, Any], capacity: Mapping[str, str]) -> Kubel
         thresholds,
         _seconds(_TRANSITION, stated.get(_TRANSITION, 0)) or None,  # a kubelet cannot tell 0s from an absent field
         _seconds(_POD_GRACE, stated.get(_POD_GRACE, 0)),
+        shutdown,
     )
 
 

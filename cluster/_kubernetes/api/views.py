@@ -22,6 +22,13 @@ def pod_phase(pod: Object) -> str:
     return str((pod.get("status") or {}).get("phase") or "Pending")
 
 
+MIRROR = "kubernetes.io/config.mirror"
+
+
+def is_mirror_pod(pod: Mapping[str, Any]) -> bool:
+    return MIRROR in ((pod.get("metadata") or {}).get("annotations") or ())
+
+
 def pod_node(pod: Object) -> str:
     """The node it is bound to, "" while it is not."""
     return str((pod.get("spec") or {}).get("nodeName") or "")

@@ -78,6 +78,8 @@ class Controller:
     """A key stands for a whole set, which is read each time: the changes of a large one are taken in groups."""
     timers: Callable[[str, Context], Iterable[Timer]] | None = None
     """Returns the timers of a key that run after it was reconciled, for the map."""
+    lenient_keys: KeyFunc | None = None
+    """Takes the place of `keys` in a lenient profile, where Kubernetes' own controller would wake up too late."""
 
     @property
     def observes(self) -> bool:

@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster._base import backoff
 from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.controllers import controller_revisions
+from cluster._kubernetes.controllers import controller_revisions, indexes
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_among
 from cluster._kubernetes.controllers.daemonset_census import Census
@@ -424,6 +424,23 @@ _WORKLOAD = workload_keys("DaemonSet")
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:
+    """As in Kubernetes, a change of a node concerns only the sets that must create or delete a pod there. So a
+    NoSchedule taint shows in a set's counts only when something else changes."""
+    keys = _eligibility_keys(view, kind, old, new)
+    if kind != "Node" or old is None or new is None:
+        return keys
+    sets = (daemonset for daemonset in view.list("DaemonSet") if meta.key_of(daemonset) in keys)
+    return [meta.key_of(daemonset) for daemonset in sets if _has_work_on(view, daemonset, new)]
+
+
+def _has_work_on(view: View, daemonset: Object, node: Object) -> bool:
+    fit = node_eligibility(daemonset, node)
+    owners = (meta.controller_of(pod) or {} for pod in indexes.on_node(view, "Pod", meta.name_of(node)))
+    has_pod = any(owner.get("uid") == meta.uid_of(daemonset) for owner in owners)
+    return not fit.should_continue if has_pod else fit.should_run
+
+
+def _eligibility_keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:
     """A change of a node concerns the sets for which its eligibility changes.
 
     As in Kubernetes, its deletion concerns none. A set counts anew when the pod collector removes the node's pod."""
@@ -459,6 +476,7 @@ CONTROLLER = Controller(
     name="daemonset-controller",
     kinds=("DaemonSet", "Pod", "Node", "ControllerRevision"),
     keys=_keys,
+    lenient_keys=_eligibility_keys,
     reconcile=reconcile,
     memory=_Memory,
     observe=_observe,

@@ -245,7 +245,8 @@ class Runner:
         self._enqueue(kind, old, new)
 
     def _enqueue(self, kind: str, old: Object | None, new: Object | None) -> None:
-        for key in self.controller.keys(self._cache, kind, old, new):
+        lenient_keys = self.controller.lenient_keys if self._timing.is_lenient else None
+        for key in (lenient_keys or self.controller.keys)(self._cache, kind, old, new):
             self._queue.add(key)
             self._wake.set()
 

@@ -6,7 +6,8 @@ decided, so that a failing write delays no other node. NoSchedule taints follow 
 
 A node is silent when no pass has seen a new renewTime of its Lease, or a new lastHeartbeatTime, for node_monitor_grace
 on this controller's monotonic clock. A new leader has seen nothing, so it gives every node a whole grace period.
-Timestamps are only compared for equality, so the clocks of machines need not agree.
+A renewTime is compared only with the node's own earlier ones, so the clocks of machines need not agree. But one that
+has gone back is no heartbeat, unless the profile is lenient.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster._base.node_hosts import kubelet_of
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.reasons import decided, seen, waiting
@@ -75,10 +77,14 @@ class NodeHealthMonitor:
     to_taint: set[str] = field(default_factory=set)
     to_untaint: set[str] = field(default_factory=set)
     """The nodes that are to lose their NoExecute taint. One that is in `to_taint` too gets it again afterwards."""
+    ignores_earlier: bool = False
+    """Whether only a renewTime that is later than all before it counts."""
 
     def record(self, node: str, renewed: str | None, heartbeat: str | None, now: float) -> Heartbeat:
         """Takes the node's timestamps (None: unchanged), and the time if one of them is new."""
         last = self.heartbeats.get(node)
+        if last is not None and self.ignores_earlier and renewed is not None and renewed < last.lease_renewed:
+            renewed = None  # the apiserver stores all of them in one format, whose texts sort as the times do
         if last is None:
             last = self.heartbeats[node] = Heartbeat(renewed or "", heartbeat or "", now)
         elif (renewed is not None and renewed != last.lease_renewed) or (
@@ -106,6 +112,7 @@ class NodeHealthMonitor:
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     """Makes the pass if it is due, and then the next write that the node `key` needs."""
     memory: NodeHealthMonitor = ctx.memory
+    memory.ignores_earlier = not ctx.timing.is_lenient
     plan = PlanBuilder()
     # The keys that wait for a pass wake up together, in any order, and the first one makes it.
     if ctx.monotonic >= memory.next_pass - _ROUNDING:
@@ -343,7 +350,7 @@ def taint_patch(node: Object, desired: set[tuple[str, str]], now: float) -> Patc
 
 
 def _silence(node: Object, ctx: Context) -> Silence:
-    kubelet = f"kubelet-{meta.name_of(node).rpartition('-')[2]}"
+    kubelet = kubelet_of(meta.name_of(node))
     return Silence(kubelet, "lease.*", _grace(node, ctx), through_store=True)
 
 

@@ -1,10 +1,11 @@
 """Marks the pods of a node that has become Unknown as not ready (Kubernetes: MarkPodsNotReady).
 
-A kubelet that reports its own node as not ready also reports its pods, so those are left to it.
+The pods of a node that calls itself not ready are left to its kubelet, and so stay ready while their probes pass.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
@@ -17,8 +18,8 @@ from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan
 
 READY_GRACE_SHARE = 0.5
 """Share of the node's grace period for which a pod stays ready that the kubelet of an Unknown node has reported as
-ready; then the kubelet must have updated its node too. (In Kubernetes the pod stays ready until the node's next
-change.)"""
+ready; then the kubelet must have updated its node too. That holds for a lenient profile. In Kubernetes the pod stays
+ready until the node is lost again."""
 
 
 @dataclass(slots=True)
@@ -49,7 +50,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return DONE
     left = _ready_grace_left(key, views.pod_node(pod), ctx)
     if left > 0:
-        return Plan((), left)
+        return DONE if left == math.inf else Plan((), left)
     patch = conditions_patch(pod, _not_ready(pod, pod["status"]["conditions"], ctx.now))
     patch = decided(patch, "pod-marked-not-ready", seen(node, "ready"), node=meta.name_of(node))
     return Plan((patch, Emit(pod, "Warning", "NodeNotReady", "Node is not ready")))
@@ -66,6 +67,8 @@ def _ready_grace_left(pod: str, node: str, ctx: Context) -> float:
     unknown, ready = memory.node_unknown_since.get(node), memory.pod_ready_since.get(pod)
     if unknown is None or ready is None or ready < unknown:
         return 0.0
+    if not ctx.timing.is_lenient:
+        return math.inf
     return ready + READY_GRACE_SHARE * ctx.timing.node_monitor_grace - ctx.monotonic
 
 

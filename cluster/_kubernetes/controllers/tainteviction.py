@@ -23,6 +23,8 @@ from cluster._world.timer_notes import TOLERATION, Timer
 from cluster.controllers.plan import Delete, Emit, Object, Plan, PlanBuilder
 
 TARGET_MESSAGE = "Taint manager: deleting due to NoExecute taint"
+_ATTEMPTS = 5
+"""After so many failures an eviction waits for a change of the taints or tolerations, or for a new leader."""
 
 
 @dataclass(slots=True)
@@ -36,6 +38,7 @@ class _Timer:
     reason: Decision
     """The wait as it was when the timer started."""
     has_fired: bool = False
+    failures: int = 0
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
@@ -110,6 +113,12 @@ def _evict_when_due(plan: PlanBuilder, timer: _Timer, pod: Object, ctx: Context)
         timer.has_fired = True
         plan.add(Emit(pod, "Normal", "TaintManagerEviction", f"Marking for deletion Pod {meta.key_of(pod)}"))
     elif meta.deleting(pod) and ctx.failure is None:
+        return
+    # Kubernetes' writes have no preconditions, so a conflict is no failure of theirs.
+    if ctx.failure is not None and ctx.failure.reason != "Conflict":
+        timer.failures += 1
+    if timer.failures >= _ATTEMPTS and not ctx.timing.is_lenient:
+        plan.waits.append(waiting(pod, "taint-eviction-given-up", *timer.reason.because, attempts=_ATTEMPTS))
         return
     before, stamp = (pod.get("status") or {}).get("conditions") or [], meta.timestamp(ctx.now)
     after = meta.set_condition(before, disruption.TARGET, "True", "DeletionByTaintManager", TARGET_MESSAGE, stamp)

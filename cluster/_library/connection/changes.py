@@ -9,6 +9,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
 from cluster._kubernetes.topology import store_machines
+from cluster._library.notices import notice
 from cluster._library.simulation.noting import note_change
 
 if TYPE_CHECKING:
@@ -30,8 +31,14 @@ async def add_member(
     admin = await admin_of(context, "add")
     member = member or f"store-{context.next_member()}"
     machine = await machine_for(context, await admin.members(), member, machine)
+    await _warn_of_etcd(context)
     await membership.add_member(context, admin, member, machine, within=within, learner=learner)
     return member
+
+
+async def _warn_of_etcd(context: RunContext, instead_of: str = "") -> None:
+    if objection := await membership.etcd_objection(context, instead_of):
+        notice(f"warning: {objection}; Capstan goes on")
 
 
 async def remove_member(context: RunContext, member: str) -> None:
@@ -55,6 +62,7 @@ async def replace_member(
     new = new or f"store-{context.next_member()}"
     if now.role(new) != "voter" or now.role(old):
         machine = await machine_for(context, now, new, machine)
+        await _warn_of_etcd(context, old)
         await membership.add_member(context, admin, new, machine, within=within, instead_of=old)
     elif old in store_machines(context.spec):
         await membership.discard_member(context, old)

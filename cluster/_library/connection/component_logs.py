@@ -69,7 +69,9 @@ class ComponentLog:
             what = "journal" if journal else "log"
             names = {seen_from(layout.member, name) if layout.member and journal else name for name, _ in self._files()}
             known = listed(sorted(names))
-            remedy = f"one of: {known}" if known else "start the cluster with `up`"
+            remedy = (
+                f"one of: {known}" if known else "no component has logged anything; `status` shows whether any runs"
+            )
             raise UsageError(f"there is no {what} of {component!r}", place=str(self._folder), remedy=remedy, status=1)
 
     def paths(self) -> list[Path]:

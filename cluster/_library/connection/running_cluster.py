@@ -21,7 +21,7 @@ from cluster._experiments.execution.cluster_hosts import ready_timeout, wait_nod
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import placements, workers
+from cluster._kubernetes.topology import nodes, placements
 from cluster._library.connection.context import LiveContext, SimulatedContext
 from cluster._library.connection.session import Session, folder, nearest
 from cluster._library.injection.custody import SharedCustody
@@ -114,7 +114,7 @@ class RunningCluster:
         if spec.only:
             return cluster
         client = await cluster.prepare_client()
-        await wait_nodes_ready(client, workers(cluster.spec), ready_timeout(cluster.spec, TIMEOUT))
+        await wait_nodes_ready(client, nodes(cluster.spec), ready_timeout(cluster.spec, TIMEOUT))
         await client.with_timeout(TIMEOUT).list("Node")  # without workers, only this shows that the store serves
         return cluster
 

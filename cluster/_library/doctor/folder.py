@@ -47,11 +47,12 @@ def check_spec(where: Path) -> Iterator[Finding]:
 
 def _former_options(where: Path) -> str:
     """As far as other files show them."""
-    masters, workers = (len(list(where.glob(f"boots/{name}-*"))) for name in ("apiserver", "kubelet"))
+    masters, workers = (len(list(where.glob(f"boots/{name}-[0-9]*"))) for name in ("apiserver", "kubelet"))
     subnet, network = "N", " --pod-network private" * (former_pod_network(where) == PRIVATE)
     with suppress(IndexError):
         subnet = _certified_hosts(where)[0].split(".")[1]
-    return f"--masters {masters or 'N'} --workers {workers} --subnet {subnet}{network}"
+    nodes = " --master-nodes" if any(where.glob("boots/kubelet-m*")) else ""
+    return f"--masters {masters or 'N'} --workers {workers} --subnet {subnet}{network}{nodes}"
 
 
 def former_pod_network(where: Path) -> str:

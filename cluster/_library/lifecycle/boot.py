@@ -31,6 +31,7 @@ from cluster._kubernetes.topology import (
     ClusterPaths,
     Placement,
     masters,
+    nodes,
     placements,
     store_machines,
     upstream_programs,
@@ -441,8 +442,8 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
     """Until the nodes are Ready, or it is certain that they will not be."""
 
     async def ready() -> None:
-        await wait_renewed(session, workers(session.spec), stamp)
-        await wait_ready(session, workers(session.spec))
+        await wait_renewed(session, nodes(session.spec), stamp)
+        await wait_ready(session, nodes(session.spec))
 
     waiting, surveyed = asyncio.create_task(ready()), False
     try:

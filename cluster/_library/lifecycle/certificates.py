@@ -14,9 +14,10 @@ from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.node_hosts import kubelet_of
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
-from cluster._kubernetes.topology import masters, members, workers
+from cluster._kubernetes.topology import masters, members, nodes
 from cluster._library.connection.session import load_members, load_spec
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform.endpoints import api_url, local_ip
@@ -47,10 +48,10 @@ def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
     found = {ADMIN: CertificateRequest(Subject("kubernetes-admin", ("system:masters",)))}
     for component in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
         found[component] = CertificateRequest(Subject(f"system:{component}"))
-    for machine in workers(spec):
+    for machine in nodes(spec):
         kubelet = Subject(f"system:node:{machine}", ("system:nodes",))
         hosts: tuple[str, ...] = (*_addresses(spec, machine), machine)
-        found[machine.replace("worker", "kubelet")] = CertificateRequest(kubelet, hosts)
+        found[kubelet_of(machine)] = CertificateRequest(kubelet, hosts)
     for i, machine in enumerate(masters(spec)):
         hosts = (*_addresses(spec, machine), machine, *inside)
         found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)

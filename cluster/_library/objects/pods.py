@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from cluster._base.errors import UsageError
+from cluster._base.node_hosts import host_on
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._library.notices import notice
 
@@ -11,7 +12,7 @@ def kubelet_of(pod: Object) -> str:
     node = pod.get("spec", {}).get("nodeName", "")
     if not node:
         raise UsageError(f"pod {name_of(pod)} is not on a node yet", remedy="see `describe pod`", status=1)
-    return f"kubelet-{node.rpartition('-')[2]}"
+    return host_on(node, "kubelet")
 
 
 def container_of(pod: Object, name: str) -> str:

@@ -21,7 +21,7 @@ from cluster._kubernetes.api.core import sysctls
 from cluster._library.connection.session import load_spec
 from cluster._library.lifecycle.addons import upstream_servers
 from cluster._library.lifecycle.certificates import DAYS
-from cluster._library.spec import added, scheduler_config, timer_options
+from cluster._library.spec import added, kubelet_options, scheduler_config, timer_options
 from cluster._library.spec.etcd import FLAGS, etcd_of, flags_of
 from cluster._library.spec.option_names import renamed
 from cluster._library.spec.packs import with_packs
@@ -48,6 +48,8 @@ SIMULATED = (
     "timers",
     "add",
     "only",
+    "master_nodes",
+    "kubelet",
 )
 _OF_STANDING = ("world", "seed", "subnet", "cert_days", "log_level", "wait")
 """A simulated cluster that stays up takes these too."""
@@ -61,6 +63,12 @@ FIXED = {
     "pod_network": "--pod-network",
 }
 """Options that cannot change while there is data: it depends on the members, their engine and the addresses."""
+
+
+def _keep_master_nodes(where: Path, old: ClusterSpec, flags: Mapping[str, Any], given: list[str]) -> None:
+    if old.master_nodes and "master_nodes" in given and not flags["master_nodes"]:
+        remedy = "`down --wipe` first, or another --cluster"
+        raise UsageError(f"the masters of cluster {where.name!r} are Nodes", place="--no-master-nodes", remedy=remedy)
 
 
 def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
@@ -84,6 +92,7 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
         raise UsageError(problem, remedy="`down --wipe` first, or another --cluster")
     if old.only:
         added.with_only({**flags, "only": old.only, "add": old.added}, given)  # refuses what it cannot have
+    _keep_master_nodes(where, old, flags, given)
     for name, option in FIXED.items():
         if name in given and flags[name] != before[name]:
             remedy = "`down --wipe` first, or another --cluster"
@@ -171,6 +180,8 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         scheduler_config=flags.get("scheduler_config", {}),
         without=tuple(name for name in flags.get("without", ()) if name != NONE),
         added=flags.get("add", {}),
+        master_nodes=flags.get("master_nodes", False),
+        kubelet=flags.get("kubelet", {}),
     )
     if spec.ingress and spec.runtime == "simulated":
         raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime container")
@@ -209,6 +220,7 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 @click.option("--seed", type=int, default=0, help="The seed of a simulated cluster.  [default: 0]")
 @click.option("--masters", type=int, default=3, show_default=True, help="Number of master machines.")
 @click.option("--workers", type=int, default=3, show_default=True, help="Number of worker machines.")
+@click.option("--master-nodes/--no-master-nodes", help="Make the masters Nodes with kubelets, as kubeadm does.")
 @click.option(
     "--pack",
     type=int,
@@ -272,6 +284,13 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     callback=lambda context, parameter, value: scheduler_config.read(value),
     help="File with a KubeSchedulerConfiguration, or `none` for the default profile.",
 )
+@click.option(
+    kubelet_options.OPTION,
+    default="",
+    metavar="SETTINGS",
+    callback=lambda context, parameter, value: kubelet_options.read(value),
+    help=kubelet_options.HELP,
+)
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
 @click.option(
@@ -327,9 +346,14 @@ _FORMS: Mapping[str, tuple[tuple[type, ...], str]] = {
     "replace": ((Mapping, str, list, tuple), 'a dict, such as replace={"scheduler": "upstream"}'),
     "add": ((Mapping, str, list, tuple), 'a dict, such as add={"detector": "detector.py:run"}'),
     "scheduler_config": ((Mapping, str, os.PathLike), "the path of a file, or a KubeSchedulerConfiguration as a dict"),
+    "kubelet": ((Mapping, str), 'a dict, such as kubelet={"shutdownGracePeriod": "30s"}'),
     "timers": ((Mapping, str, list, tuple), 'a dict, such as timers={"node-monitor-grace-period": "5s"}'),
 }
 """The types that these keywords take, and the remedy for any other."""
+_AS_WORD: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
+    "scheduler_config": scheduler_config.as_word,
+    "kubelet": kubelet_options.as_word,
+}
 
 
 def _option_for(keyword: str) -> click.Parameter:
@@ -358,8 +382,8 @@ def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
         if option.secondary_opts:
             words.append(option.opts[0] if value else option.secondary_opts[0])
             continue
-        if isinstance(value, Mapping) and name == "scheduler_config":
-            value = scheduler_config.as_word(value)
+        if isinstance(value, Mapping) and name in _AS_WORD:
+            value = _AS_WORD[name](value)
         if isinstance(value, Mapping) and name == "add":
             value = added.as_words(value)
         if isinstance(value, Mapping):

@@ -11,9 +11,10 @@ from typing import Any
 
 from cluster._base import timers
 from cluster._base.addresses import machine_ip
-from cluster._base.config import PROFILES, ClusterSpec, default_pack, parse, stored_spec
+from cluster._base.config import PROFILES, WORKER_CAPACITY, ClusterSpec, default_pack, parse, stored_spec
 from cluster._base.errors import UsageError
 from cluster._kubernetes.addons import ingress, kube_dns
+from cluster._kubernetes.api.kubelet_settings import settings_of
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
 from cluster._kubernetes.apiserver.audit.policy import parse_policy
 from cluster._kubernetes.topology import store_machines, workers
@@ -50,6 +51,7 @@ class Setup:
         audit = parse(cls, data, place="its cluster").audit
         setup = cls(stored_spec(data["spec"], "its cluster"), _checked(audit))
         profiles_of(setup.spec.scheduler_config, "its scheduler's configuration")
+        settings_of(setup.spec.kubelet, WORKER_CAPACITY)
         timers.read(setup.spec.timers.items())
         if setup.spec.engine != "raft":
             raise ValueError(f"its cluster has engine {setup.spec.engine}")
@@ -78,6 +80,7 @@ def describe(spec: ClusterSpec) -> str:
     words += timers.as_words(spec.timers)
     words += ["simulated containers"] if spec.runtime == "simulated" else []
     words += ["a private pod network"] if spec.addresses.private else []
+    words += ["masters as Nodes"] if spec.master_nodes else []
     words += ["the hub of a federation"] if spec.federation else []
     words += [f"zones {','.join(spec.zones)}"] if spec.zones else []
     return ", ".join((*words, *spec.addons, *(f"without {name}" for name in spec.without)))

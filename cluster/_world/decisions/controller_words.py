@@ -57,6 +57,7 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "taint-tolerated": lambda f: f"waits to evict {f['name']}, which {_toleration(f)}",
     "taint-tolerated-for-ever": _never_evicted,
     "taint-evicted": lambda f: f"evicted {f['name']}, which {_toleration(f)}",
+    "taint-eviction-given-up": "has given up evicting {name} after {attempts} failed requests",
     "taint-evicted-again": "found {name} terminating already when it was due for eviction",
     # ReplicaSets
     "replica-created": "counted {pods} of {wanted} pods in {kind} {owner}, and created {name}",

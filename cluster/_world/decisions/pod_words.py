@@ -137,6 +137,12 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     # the kubelet
     "node-registered": "registered the node {name}",
     "node-ready": "declared {name} Ready again",
+    "node-not-ready": "declared {name} not ready: {message}",
+    "node-shutdown": "learned that {name} was about to shut down, and began to end its pods",
+    "pod-shut-down": "ended {name}, which has the priority {priority}, with a grace period of {grace:g} s",
+    "pod-awaits-runtime": "can neither start nor stop the containers of {name} without its container runtime",
+    "mirror-created": "created {name} as the mirror pod of {host}",
+    "mirror-updated": "wrote that into the mirror pod {name}",
     "threshold-met": _threshold_met,
     "node-pressure": _pressure,
     "node-oom": "saw {name} run out of memory, of which {largest} used most",

@@ -62,6 +62,8 @@ class HeldFaults:
             "end": self._end_own,
             "heal": self._heal_on_request,
             "revive": lambda client, request: self._revive(request["name"]),
+            "processes": lambda client, request: self._processes(request["machine"]),
+            "relaunch": lambda client, request: self._relaunch(request["name"], request["boot"]),
             "own": self._own,
             "release": self._release_own,
             "crash": lambda client, request: self.crash(client.sender(request), request["name"], _unsynced(request)),
@@ -142,6 +144,28 @@ class HeldFaults:
             await self._follow_pauses(name)
         elif wipe:
             await self._machines.wipe(name)
+
+    async def _processes(self, machine: str) -> dict[str, tuple[str, int]]:
+        statuses = {name: self._machines.status(name) for name in self._machines.hosts_on(machine)}
+        return {name: (status.state, status.boot) for name, status in statuses.items()}
+
+    async def _relaunch(self, name: str, boot: int) -> None:
+        """Restarts a host for its kubelet, unless that boot has ended. The new process is not paused."""
+        await self._machines.settled([name])
+        if name not in self._machines.names() or self.record.wanted(name) == "down":
+            return
+        status = self._machines.status(name)
+        if status.state != "down" and status.boot == boot:
+            self.host_exited(name)
+            await self._machines.restart(name, False)
+            await self._follow_holds(name)  # a fault may have struck it while it booted
+
+    async def _follow_holds(self, name: str) -> None:
+        """Kills, pauses or resumes a host, as the faults in force want it."""
+        if self.record.wanted(name) == "down":
+            await self._machines.crash(name, "kept")
+        else:
+            await self._follow_pauses(name)
 
     async def _follow_pauses(self, name: str) -> None:
         """Pauses or resumes a host that is not down, as the faults in force want it."""
@@ -378,10 +402,7 @@ class HeldFaults:
             await self._machines.poweroff(machine, PowerCut("kept"))
             return
         for name in hosts:
-            if self.record.wanted(name) == "down":
-                await self._machines.crash(name, "kept")
-            else:
-                await self._follow_pauses(name)
+            await self._follow_holds(name)
 
     async def _heal_on_request(self, client: Client, request: Request) -> Request:
         return await self.heal(client.sender(request), request.get("id"), is_undone=bool(request.get("undone")))

@@ -15,7 +15,7 @@ from typing import Any
 from cluster._base.addresses import host_ip, machine_ip
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.disk_faults import DiskFaultInjector
-from cluster._world.host import Host, power_of
+from cluster._world.host import Host, Processes, power_of
 from cluster._world.proc.disk.disk import ProcDisk
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.layout import NETWORK_SOCKET
@@ -140,9 +140,12 @@ def _open_host(
     def note(event: str, data: Mapping[str, Any]) -> None:
         bus.note(event, dict(data))
 
-    async def power(machine: str) -> str:
+    async def ask_supervisor(op: str, fields: Mapping[str, Any]) -> Any:
         with closing(await ControlClient.open(Path(settings["control"]))) as supervisor:
-            hosts = (await supervisor.call("hosts")).values()
+            return await supervisor.call(op, **fields)
+
+    async def power(machine: str) -> str:
+        hosts = (await ask_supervisor("hosts", {})).values()
         return power_of([each["state"] not in ("dead", "exited") for each in hosts if each["machine"] == machine])
 
     host = Host(
@@ -159,6 +162,7 @@ def _open_host(
         links=ProcLinks(network, Path(settings["control"])),
         note=note,
         power=power,
+        processes=Processes(settings["machine"], ask_supervisor),
         cut_from=network.cut_from,
         names=lambda: network.peers,
         has_faults=lambda: bool(network.rules.rules),

@@ -26,7 +26,7 @@ from cluster._world.faults import Rule
 from cluster._world.held_faults.machines import Machines, Work
 from cluster._world.held_faults.owners import Client, Sender, origin
 from cluster._world.held_faults.service import ABILITIES, HeldFaults
-from cluster._world.host import VOLATILE, Address, Component, Host
+from cluster._world.host import VOLATILE, Address, Component, Host, Processes
 from cluster._world.interface import HostStatus, Spec, resolve
 from cluster._world.journal import JOURNAL_SPOOLING, SEND, Record, latest_peer
 from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
@@ -465,10 +465,15 @@ class SimWorld:
                 self.marks.add(self.time(), host.name, name)
 
         cpu = self.cpus.setdefault(host.machine.name, MachineCpu(self.network.true_time))
-        interface = replace(make_host(self.network, host, boot, rng, _mark=mark), cpu=cpu)
+        processes = Processes(host.machine.name, self._call_for_host)
+        interface = replace(make_host(self.network, host, boot, rng, _mark=mark), cpu=cpu, processes=processes)
         if self._routine is None:
             return interface
         return replace(interface, routine=SkippedRoutine(self._routine, host))
+
+    async def _call_for_host(self, op: str, fields: Mapping[str, Any]) -> Any:
+        """What an operation starts must not belong to the host that has asked for it."""
+        return await self.loop.create_task(self.call(op, **fields), context=Context())
 
     def _update_routine(self) -> None:
         if self._routine is not None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.kubelet_settings import MEMORY, STORAGE, Threshold
+from cluster._kubernetes.api.shutdown_settings import SHUTDOWN_FIELDS
 from cluster._world.decisions.values import Decision, Earlier, Trigger, record
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.eviction.pressure import CONDITIONS, next_pressure
@@ -42,9 +43,10 @@ class EvictionManager:
         context = self._context
         origin = context.started_at
         while True:
-            if not context.pressure.conditions and not context.config.settings:
+            if not context.pressure.conditions and not context.config.settings.keys() - SHUTDOWN_FIELDS:
                 await context.runtime.wait_for_use()
             await sleep_until_tick(context.host.clock, origin, self._interval)
+            await context.runtime_health.wait_usable()
             with suppress(RuntimeFailure):  # the next interval measures again
                 while evicted := self._synchronize(await self._measure()):
                     await self._wait_for_cleanup(evicted)

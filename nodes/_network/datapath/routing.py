@@ -16,6 +16,7 @@ from zlib import crc32
 from cluster._base.address_plan import is_private, is_users_machine
 from cluster._base.addresses import API_PORT, KUBELET_PORT
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, split
+from cluster._base.node_hosts import host_on
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster._world.faults import ADDRESS, OUTSIDE, POD, Link, Rule
 from cluster._world.host import Bus
@@ -190,8 +191,8 @@ class Router:
 
     def is_off(self, ip: str) -> bool:
         """Returns whether the address is on a worker that has no power, or whose proxy has not yet spoken."""
-        machine = self.end(ip).machine
-        return split(machine)[1].startswith("worker-") and machine not in self.nodes
+        end = self.end(ip)
+        return _is_pod_or_worker(end) and end.machine not in self.nodes
 
     def is_service(self, address: ServiceAddress) -> bool:
         return any(address in node.rules for node in self.nodes.values())
@@ -230,9 +231,9 @@ class Router:
 
     def is_own_server(self, source: End, ip: str) -> bool:
         """Returns whether a pod or a worker of the source's cluster has this address on the source's network."""
-        cluster, machine = split(self.end(ip).machine)
-        is_near = cluster == split(source.machine)[0] and is_private(ip) == is_private(source.ip)
-        return is_near and machine.startswith("worker-")
+        end = self.end(ip)
+        is_near = split(end.machine)[0] == split(source.machine)[0] and is_private(ip) == is_private(source.ip)
+        return is_near and _is_pod_or_worker(end)
 
     def _to_localhost(self, node: End, to: ServiceAddress) -> Route | NoRoute:
         """Leads to the pod with this hostPort. While that does not run, the machine's localhost must not answer."""
@@ -263,9 +264,9 @@ class Router:
         if target.machine == OUTSIDE or (target.host and self.is_service(to)):
             return self._to_cluster_ip(source, to, now, peek)
         if source.host and to.port == API_PORT:
-            target = _as_host(target, "master-", "apiserver-")
+            target = _as_host(target, ("master-",), "apiserver")
         elif to.port == KUBELET_PORT and to.protocol == "TCP" and not target.pod:
-            target = _as_host(target, "worker-", "kubelet-")
+            target = _as_host(target, ("master-", "worker-"), "kubelet")
         if to in self.host_ports:
             pod, port = self.host_ports[to]
             return Route((source, pod), source, port, to.protocol)
@@ -374,12 +375,16 @@ class Router:
         return self.decide(route, "Egress").allowed and self.decide(route, "Ingress").allowed
 
 
-def _as_host(end: End, role: str, component: str) -> End:
-    """Names the component that listens on a machine of this role, so that faults of that host act too."""
+def _is_pod_or_worker(end: End) -> bool:
+    return bool(end.pod) or split(end.machine)[1].startswith("worker-")
+
+
+def _as_host(end: End, roles: tuple[str, ...], component: str) -> End:
+    """Names the component that listens on a machine of these roles, so that faults of that host act too."""
     machine = split(end.machine)[1]
-    if not machine.startswith(role):
+    if not machine.startswith(roles):
         return end
-    return replace(end, host=in_world(cluster_of(end.machine), component + machine.removeprefix(role)))
+    return replace(end, host=in_world(cluster_of(end.machine), host_on(machine, component)))
 
 
 def _some_link(rule: Rule) -> Link:

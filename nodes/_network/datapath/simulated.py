@@ -15,6 +15,7 @@ from random import Random
 from typing import Any
 
 from cluster._base.cluster_names import cluster_of, in_world, split
+from cluster._base.node_hosts import node_of_host
 from cluster._world.container_rules import PauseContainer, container_label
 from cluster._world.cpu.machine import MachineCpu
 from cluster._world.faults import OUTSIDE
@@ -273,7 +274,7 @@ class SimulatedDataPath:
         if event not in ("container", "containers"):
             return ()
         cluster = cluster_of(host)
-        machine = in_world(cluster, f"worker-{host.rpartition('-')[2]}")
+        machine = in_world(cluster, node_of_host(split(host)[1]))
         if event == "containers":  # what a kubelet has found after its restart
             self._running = {
                 id: c for id, c in self._running.items() if c.end.machine != machine or id in data["running"]

@@ -92,6 +92,8 @@ def _rows_of(action):
     fields = ACTIONS[action].fields
     aim = next((name for name in AIMS if name in fields), "")
     varied = next((name for name in VARIANTS if name in fields and fields[name].choices), "")
+    if action == "restart":  # its ways are those of `poweroff`
+        varied = "disk"
     for kind, variant in product(TARGETS if aim else [""], fields[varied].choices if varied else [""]):
         is_alone = _is_alone(action, kind, variant)
         given = FIELDS.get(action, {}) | FIELDS_OF_WAYS.get((action, variant), {})
@@ -116,7 +118,11 @@ def _may_overlap(case):
     """Leaves out what one world refuses, and faults that strike at a time of their own."""
     [action] = case.actions
     spec = ACTIONS[action]
-    is_timed = action in ("killAfter", "loseUnsynced") or case.entries[0][action].get("way") not in (None, "slow")
+    is_timed = action in ("killAfter", "loseUnsynced") or case.entries[0][action].get("way") not in (
+        None,
+        "slow",
+        "abrupt",
+    )
     return len(spec.worlds) == 2 and not spec.drifts and not case.is_alone and not is_timed
 
 

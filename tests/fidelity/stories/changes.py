@@ -22,7 +22,7 @@ _COUNTS = {
 }
 _REASONS = (
     *("NodeNotReady", "NodeReady", "Rebooted", "SandboxChanged", "LeaderElection"),
-    *("RegisteredNode", "RemovingNode", "NodeNotSchedulable", "TaintManagerEviction"),
+    *("RegisteredNode", "RemovingNode", "NodeNotSchedulable", "TaintManagerEviction", "Shutdown"),
 )
 """The Events that are compared. Those of an ordinary start or stop of a pod are compared in `orders.py`."""
 _CALM = 8.0
@@ -174,6 +174,7 @@ class _Objects:
             "terminating": "deletionTimestamp" in pod["metadata"],
             "disruption": disruption.get("status") == "True" and disruption["reason"],
             "ended": status["phase"] in ("Succeeded", "Failed") and status["phase"],
+            "shutdown": status.get("reason") in ("Terminated", "NodeShutdown") and status["reason"],
             "restarts": container.get("restartCount"),
             "failure": ended and ended["exitCode"] and f"{ended['exitCode']} {ended.get('reason')}",
             "new address": len(addresses) > 1,

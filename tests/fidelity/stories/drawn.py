@@ -20,7 +20,7 @@ from tests.fidelity.stories.faults import (
     others,
 )
 from tests.fidelity.stories.run import CLIENT, Story, creation
-from tests.fidelity.stories.workloads import NEW_VERSION, config_map, pod_spec, served, workload
+from tests.fidelity.stories.workloads import EVERY_TAINT, NEW_VERSION, config_map, pod_spec, served, workload
 
 _RESTART = 2
 _OF_MASTERS = (4, 28, 55)
@@ -28,6 +28,10 @@ _OF_MASTERS = (4, 28, 55)
 than a watch lasts without a quorum."""
 _OF_WORKERS = (20, 110, 110)
 """Seconds, shorter than a node's grace period, or longer than that and a failover together."""
+_OF_HANGING_RUNTIMES = (20, 150, 150)
+"""Seconds. A kubelet waits two minutes for an answer of its runtime."""
+_FIRST_KUBEADM_SEED = 3
+"""From this seed on the masters are nodes, and runtimes fail. Earlier seeds keep their stories."""
 _TOLERATIONS = (0, 10, 300)
 _MIN_READY = 10
 _RECOVERY = 75
@@ -50,6 +54,7 @@ class Script:
     periods: tuple
     places: tuple
     rollout: tuple
+    has_master_nodes: bool
 
     async def __call__(self, run):
         await self._install(run)
@@ -67,7 +72,11 @@ class Script:
             workload("Job", "work", pod_spec(*work)),
             workload("DaemonSet", "agent", pod_spec(), minReadySeconds=_MIN_READY, updateStrategy={"type": "OnDelete"}),
         )
-        await run.wait_ready(7)
+        pods = 7
+        if self.has_master_nodes:
+            await run.create(workload("DaemonSet", "keeper", pod_spec(tolerations=EVERY_TAINT)))
+            pods += len(MASTERS + WORKERS)
+        await run.wait_ready(pods)
         await run.keep_asking("web")
         for master in self._answering():
             run.watch(master)
@@ -76,7 +85,7 @@ class Script:
         await asyncio.sleep(_MIN_READY)
         await _update(run, self.rollout[2])
         await run.patch("DaemonSet", "agent", {"spec": {"updateStrategy": {"type": "RollingUpdate"}}})
-        await run.begin(7, rest=1)
+        await run.begin(pods, rest=1)
 
     def _actions(self, run):
         for period in self.periods:
@@ -107,17 +116,18 @@ async def _ask(run, masters, moment):
 
 def draw(seed, count):
     """A story depends only on the seed and its number."""
-    return [_story(f"seed-{seed}-{number:02}", Random(f"story/{seed}/{number}")) for number in range(count)]
+    is_kubeadm = seed >= _FIRST_KUBEADM_SEED
+    return [_story(f"seed-{seed}-{n:02}", Random(f"story/{seed}/{n}"), is_kubeadm) for n in range(count)]
 
 
-def _story(name, rng):
+def _story(name, rng, is_kubeadm):
     leaders = {"manager": MASTERS[0], "scheduler": rng.choice(MASTERS[:2]), "store": rng.choice(MASTERS)}
     machines, count = [], rng.choice((2, 3))
     while len(machines) < count:
         (machine,) = rng.choices((*MASTERS, *_STRUCK_WORKERS), (5, 2, 2, 3, 2, 1))
         if machine not in machines:
             machines.append(machine)
-    drawn = [(machine, *_fault(machine, rng)) for machine in machines]
+    drawn = [(machine, *_fault(machine, rng, is_kubeadm)) for machine in machines]
     drawn.sort(key=lambda each: -each[2])
     periods = []
     for machine, fault, seconds in drawn:
@@ -125,12 +135,15 @@ def _story(name, rng):
         periods.append(Period(machine, fault, start, start + seconds))
     nodes = [machine for machine in machines if machine in WORKERS] or _STRUCK_WORKERS
     places = tuple((rng.choice(nodes), rng.choice(_TOLERATIONS)) for _ in range(3))
-    script = Script(tuple(periods), places, tuple(rng.sample(WORKERS, len(WORKERS))))
-    return Story(name, script, **leaders, spare=MASTERS[2])
+    script = Script(tuple(periods), places, tuple(rng.sample(WORKERS, len(WORKERS))), is_kubeadm)
+    return Story(name, script, **leaders, spare=MASTERS[2], master_nodes=is_kubeadm)
 
 
-def _fault(machine, rng):
+def _fault(machine, rng, is_kubeadm):
     """Returns a fault of the machine, and its seconds."""
+    if is_kubeadm and machine in WORKERS and rng.random() < 0.35:
+        down, hanging = Kill(machine, "runtime"), Pause(machine, "runtime")
+        return rng.choice([(down, rng.choice(_OF_WORKERS)), (hanging, rng.choice(_OF_HANGING_RUNTIMES))])
     if machine in MASTERS:
         elected = () if machine == MASTERS[2] else ("controller-manager", "controller-manager", "scheduler")
         component = rng.choice(("store", "apiserver", *elected))

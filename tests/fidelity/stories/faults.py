@@ -28,6 +28,13 @@ class PowerOff:
 
 
 @dataclass(frozen=True)
+class Shutdown:
+    """An orderly shutdown. The story goes on meanwhile."""
+
+    machine: str
+
+
+@dataclass(frozen=True)
 class Cut:
     senders: tuple
     receivers: tuple

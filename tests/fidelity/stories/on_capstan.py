@@ -5,16 +5,20 @@ import ssl
 
 from capstan import AsyncCluster, StatusError
 from cluster._base.addresses import API_PORT, machine_ip
+from cluster._base.node_hosts import host_on
 from cluster._experiments.execution.workloads.http_real import RealNetwork
 from cluster._experiments.execution.workloads.http_request import HttpRequest
 from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
 from cluster._experiments.execution.workloads.services import LINE
 from tests.fidelity.applications import ZONES
 from tests.fidelity.stories.calls import OverHttps, OverTheBus
-from tests.fidelity.stories.faults import CONTROL_PLANE, MASTERS, WORKERS, Cut, Kill, Pause, PowerOff
+from tests.fidelity.stories.faults import CONTROL_PLANE, MASTERS, WORKERS, Cut, Kill, Pause, PowerOff, Shutdown
 from tests.fidelity.stories.run import perform
 
-_SHAPE = {"masters": len(MASTERS), "workers": len(WORKERS), "zones": list(ZONES), "profile": "kubernetes"}
+
+def _shape(story):
+    shape = {"masters": len(MASTERS), "workers": len(WORKERS), "zones": list(ZONES), "profile": "kubernetes"}
+    return shape | {"master_nodes": story.master_nodes, "kubelet": story.kubelet}
 
 
 def in_the_simulator(story, seed=0):
@@ -24,12 +28,12 @@ def in_the_simulator(story, seed=0):
         network = SimulatedNetwork(context, client.rpc.host)
         return await perform(story, _World(cluster, OverTheBus(client), network, MASTERS + WORKERS))
 
-    return AsyncCluster.simulate(main, seed=seed, **_SHAPE)
+    return AsyncCluster.simulate(main, seed=seed, **_shape(story))
 
 
 def on_processes(story):
     async def main():
-        async with await AsyncCluster.up(**_SHAPE, dns=False) as cluster:
+        async with await AsyncCluster.up(**_shape(story), dns=False) as cluster:
             pki, spec = cluster.folder / "pki", cluster.spec
             tls = ssl.create_default_context(cafile=pki / "ca.crt")
             tls.load_cert_chain(pki / "admin.crt", pki / "admin.key")
@@ -38,10 +42,6 @@ def on_processes(story):
             return await perform(story, _World(cluster, OverHttps(servers, tls), network, CONTROL_PLANE + WORKERS))
 
     return asyncio.run(main())
-
-
-def _host(machine, component):
-    return f"{component}-{machine.rpartition('-')[2]}"
 
 
 class _World:
@@ -57,10 +57,17 @@ class _World:
 
     async def inject(self, fault):
         match fault:
+            case Shutdown(machine):
+                self._in_force[fault] = asyncio.ensure_future(self._cluster.poweroff(machine, way="graceful"))
+                return
+            case Kill(machine, "runtime"):
+                injection = self._cluster.fault("runtime", machine, way="down")
+            case Pause(machine, "runtime"):
+                injection = self._cluster.fault("runtime", machine, way="hang")
             case Kill(machine, component):
-                injection = self._cluster.kill(_host(machine, component))
+                injection = self._cluster.kill(host_on(machine, component))
             case Pause(machine, component):
-                injection = self._cluster.pause(_host(machine, component))
+                injection = self._cluster.pause(host_on(machine, component))
             case PowerOff(machine):
                 injection = self._cluster.poweroff(machine)
             case Cut(senders, receivers, one_way):
@@ -71,10 +78,11 @@ class _World:
         return ", ".join(name for name in machines if name in self._machines)
 
     async def heal(self, fault):
-        await self._in_force.pop(fault).heal()
+        injected = self._in_force.pop(fault)
+        await (await injected if isinstance(fault, Shutdown) else injected).heal()
 
     async def move_store_leader(self, master):
-        member = _host(master, "store")
+        member = host_on(master, "store")
         if await self._cluster.find("leader:store") != (member,):
             await self._cluster.strike({"moveLeader": member})
 

@@ -12,7 +12,7 @@ from tests.fidelity.images import build_images
 from tests.fidelity.kubernetes import Kubernetes
 from tests.fidelity.measuring import confined
 from tests.fidelity.stories.calls import OverHttps
-from tests.fidelity.stories.faults import MASTERS, Cut, Kill, Pause, PowerOff
+from tests.fidelity.stories.faults import MASTERS, Cut, Kill, Pause, PowerOff, Shutdown
 from tests.fidelity.stories.run import perform
 
 
@@ -21,19 +21,20 @@ def on_kubernetes(story, logs=None):
 
 
 async def _perform(story, folder, cgroup):
-    cluster = Kubernetes(folder, cgroup, build_images(folder)[1:], len(MASTERS))
+    cluster = Kubernetes(folder, cgroup, build_images(folder)[1:], len(MASTERS), story.master_nodes, story.kubelet)
     cluster.start_control_plane()
     return await perform(story, _World(cluster))
 
 
 def _program(component):
-    return {"store": "etcd", "kubelet": "kubelet"}.get(component, f"kube-{component}")
+    return {"store": "etcd", "kubelet": "kubelet", "runtime": "containerd"}.get(component, f"kube-{component}")
 
 
 class _World:
     def __init__(self, cluster):
         self._cluster = cluster
         self._machines = cluster.machines
+        self._shutdowns = {}
         servers = {name: f"https://{machine.address}:6443" for name, machine in cluster.control_plane.items()}
         tls = ssl.create_default_context(cafile=cluster.authority)
         self.api = OverHttps(servers, tls, {"Authorization": f"Bearer {cluster.token}"})
@@ -49,6 +50,8 @@ class _World:
                 self._machines[machine].signal_program(_program(component), signal.SIGSTOP)
             case PowerOff(machine):
                 await asyncio.to_thread(self._machines[machine].power_off)
+            case Shutdown(machine):
+                self._shutdowns[machine] = asyncio.create_task(asyncio.to_thread(self._machines[machine].shut_down))
             case Cut():
                 await asyncio.gather(*(asyncio.to_thread(to.drop_from, source) for to, source in self._links(fault)))
 
@@ -60,6 +63,9 @@ class _World:
                 self._machines[machine].signal_program(_program(component), signal.SIGCONT)
             case PowerOff(machine):
                 await asyncio.to_thread(self._machines[machine].power_on)
+            case Shutdown(machine):
+                await self._shutdowns.pop(machine)
+                await self.heal(PowerOff(machine))
             case Cut():
                 await asyncio.gather(*(asyncio.to_thread(to.accept_from, source) for to, source in self._links(fault)))
 

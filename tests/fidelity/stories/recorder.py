@@ -41,6 +41,10 @@ class Recorder:
                 await asyncio.sleep(1)
 
     async def _list_and_watch(self, master, kind):
+        """It first resumes, because a list overtakes the events that are on their way, and so hides brief states."""
+        if self._revisions[kind]:
+            with suppress(Failed):
+                await self._api.watch(master, kind, str(self._revisions[kind]), partial(self._take, kind))
         with suppress(Failed):
             listed = await self._api.send(master, Request("list", kind, namespace="", limit=_LIMIT))
             self._replace(kind, listed)
@@ -65,6 +69,8 @@ class Recorder:
             self._record(kind, event["type"], event["object"])
 
     def _record(self, kind, type, obj):
+        if kind == "Pod" and obj["metadata"]["namespace"] == "kube-system":
+            return  # the real masters' programs are no static pods, and so have no mirror pods
         obj["metadata"].pop("managedFields", None)
         self._objects[kind][meta.uid_of(obj)] = obj
         if type == "DELETED":

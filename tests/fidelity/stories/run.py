@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from cluster._kubernetes.api import meta, views
 from tests.fidelity.api import PATIENCE, now, until
-from tests.fidelity.kubernetes import BALANCER
+from tests.fidelity.kubernetes import BALANCER, CONTROL_PLANE_ROLE
 from tests.fidelity.stories.calls import NO_ANSWER, Failed, Request
 from tests.fidelity.stories.faults import MASTERS, WORKERS, Kill, others
 from tests.fidelity.stories.recorder import Recorder
@@ -21,7 +21,9 @@ _CALL_TIMEOUT, _SERVICE_TIMEOUT, _SERVICE_PERIOD = 65.0, 1.0, 0.5
 
 @dataclass(frozen=True)
 class Story:
-    """The last fields name the masters that lead at first. `spare` runs no candidates, so the successors are known."""
+    """A script, and the cluster that it runs on.
+
+    `manager`, `scheduler` and `store` lead at first. `spare` runs no candidates, so the successors are known."""
 
     name: str
     script: Callable
@@ -29,6 +31,8 @@ class Story:
     scheduler: str = MASTERS[0]
     store: str = MASTERS[1]
     spare: str = ""
+    master_nodes: bool = False
+    kubelet: dict = field(default_factory=dict)
 
 
 class Step(NamedTuple):
@@ -95,7 +99,8 @@ class Run:
         await until(self._has_first_leaders, "the first leaders")
         await self.heal(*(rival for rival in rivals if rival.machine != story.spare))
         await self._world.move_store_leader(story.store)
-        await until(lambda: sum(map(_takes_pods, self.seen.list("Node"))) == len(WORKERS), "ready nodes")
+        nodes = len(WORKERS + MASTERS) if story.master_nodes else len(WORKERS)
+        await until(lambda: sum(map(_takes_pods, self.seen.list("Node"))) == nodes, "ready nodes")
 
     def _has_first_leaders(self):
         return {name: self.leader(name) for name in ELECTED} == self._first_leaders
@@ -167,7 +172,7 @@ class Run:
         await self._insist(Request("delete", kind, name))
 
     def pods(self, app, node):
-        of_app = (pod for pod in self.seen.list("Pod") if pod["metadata"]["labels"]["app"] == app)
+        of_app = (pod for pod in self.seen.list("Pod") if pod["metadata"]["labels"].get("app") == app)
         return [pod for pod in of_app if views.pod_node(pod) == node]
 
     async def delete_pod(self, app, node):
@@ -239,4 +244,4 @@ def creation(obj):
 
 
 def _takes_pods(node):
-    return views.node_ready(node) and not node["spec"].get("taints")
+    return views.node_ready(node) and all(taint["key"] == CONTROL_PLANE_ROLE for taint in views.taints(node))

@@ -6,6 +6,7 @@ from tests.fidelity.stories.faults import WORKERS
 
 HOSTNAME = "kubernetes.io/hostname"
 NEW_VERSION = {"spec": {"template": {"metadata": {"labels": {"version": "2"}}}}}
+EVERY_TAINT = [{"operator": "Exists"}]
 _LOST = ("node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready")
 
 

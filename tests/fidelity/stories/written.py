@@ -1,11 +1,25 @@
 """Stories that each provoke one reaction. At first the manager and the scheduler lead on M0, and the store on M1."""
 
+from functools import partial
+
 from tests.fidelity.api import path_of
 from tests.fidelity.kubernetes import BALANCER
 from tests.fidelity.stories.calls import Request
-from tests.fidelity.stories.faults import CONTROL_PLANE, MASTERS, WORKERS, Cut, Kill, PowerOff, isolated, others
+from tests.fidelity.stories.faults import (
+    CONTROL_PLANE,
+    MASTERS,
+    WORKERS,
+    Cut,
+    Kill,
+    Pause,
+    PowerOff,
+    Shutdown,
+    isolated,
+    others,
+)
 from tests.fidelity.stories.run import Story, creation
 from tests.fidelity.stories.workloads import (
+    EVERY_TAINT,
     HOSTNAME,
     NEW_VERSION,
     config_map,
@@ -26,9 +40,13 @@ _LIST, _CACHED_LIST = Request("list", "ConfigMap"), Request("list", "ConfigMap",
 _OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 
 
-def story(script):
-    WRITTEN.append(Story(script.__name__, script))
+def story(script, **cluster):
+    WRITTEN.append(Story(script.__name__, script, **cluster))
     return script
+
+
+def story_with(**cluster):
+    return partial(story, **cluster)
 
 
 def _page(path):
@@ -311,3 +329,52 @@ async def labels_and_taints(run):
     await run.taint(W1, "repair")
     await run.patch("Node", W2, {"spec": {"unschedulable": False}})
     await run.at(72)
+
+
+_STUBBORN = {"lifecycle": {"preStop": {"sleep": {"seconds": 9}}}}
+
+
+@story
+async def runtime_faults(run):
+    await run.create(*one_of_each(W0), *served("patient", W1, 20), pod("doomed", pod_spec(W0, 300)))
+    await run.create(pod("brief", pod_spec(W0, 300, container={"command": ["sleep", "30"], "readinessProbe": None})))
+    await run.keep_asking("web")
+    await run.begin(10)
+    await run.inject(Kill(W0, "runtime"), Pause(W1, "runtime"))
+    await run.at(3)
+    await run.create(pod("newcomer", pod_spec(W0, 300)))
+    await run.delete("Pod", "doomed")
+    await run.at(100)
+    await run.heal(Kill(W0, "runtime"))
+    await run.at(190)
+    await run.heal()
+    await run.at(225)
+
+
+@story_with(kubelet={"shutdownGracePeriod": "20s", "shutdownGracePeriodCriticalPods": "6s"})
+async def shutdown(run):
+    critical = pod_spec(container=_STUBBORN, priorityClassName="system-node-critical")
+    await run.create(*one_of_each(W0), workload("DaemonSet", "critical", critical), *served("other", W1))
+    await run.create(workload("Deployment", "stubborn", pod_spec(W0, container=_STUBBORN)), pod("bare", pod_spec(W0)))
+    await run.keep_asking("web")
+    await run.begin(14)
+    await run.inject(Shutdown(W0))
+    await run.at(4)
+    await run.create(pod("late", pod_spec(nodeName=W0)))
+    await run.at(30)
+    await run.inject(Shutdown(W1))
+    await run.at(42)
+    await run.heal(Shutdown(W1))
+    await run.at(90)
+    await run.heal()
+    await run.at(125)
+
+
+@story_with(master_nodes=True)
+async def master_nodes(run):
+    await run.create(*served("web", W0), workload("DaemonSet", "keeper", pod_spec(tolerations=EVERY_TAINT)))
+    await run.begin(8)
+    await run.inject(*map(PowerOff, (W0, W1, W2)), Kill(M2, "apiserver"))
+    await run.at(100)
+    await run.heal()
+    await run.at(160)

@@ -50,9 +50,9 @@ def test_a_number_without_an_address_is_refused_with_the_highest_that_has_one(na
     assert machine_ip(77, "worker-3749") == "127.77.15.250"
 
 
-def test_masters_have_no_pods() -> None:
-    with pytest.raises(UsageError, match="runs no pods"):
-        pod_cidr(77, "master-0")
+def test_masters_have_the_last_ranges_for_pods() -> None:
+    assert [pod_cidr(77, name) for name in ("master-0", "master-9")] == ["127.77.239.0/24", "127.77.230.0/24"]
+    assert pod_cidr(77, "worker-199") == "127.77.215.0/24"
 
 
 @pytest.mark.parametrize(

@@ -60,7 +60,7 @@ COMMANDS = _each(
         "chaos, break, inject, test": "`{survive FOLDER}` tries the usual faults on your manifests; "
         "`{help --all}` lists the commands for single faults",
         "crash": "`{kill TARGET}` kills a process or pod, and `{poweroff MACHINE}` a whole machine",
-        "reboot": "`{poweroff MACHINE --for 5s}` turns a machine off and on again",
+        "reboot": "`{poweroff MACHINE --for 5s}` turns a machine off and on again, in order with --graceful",
         "unpause": "`{resume TARGET}` lets a paused process or pod go on",
         "latency, slow": "`{delay 100ms --from TARGET}` delays messages",
         "drop": "`{loss 30% --from TARGET}` loses messages",

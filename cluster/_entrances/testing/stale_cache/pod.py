@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.node_hosts import kubelet_of
 from cluster._entrances.testing.baseline import place_of
 from cluster._experiments.execution.workloads.own_process import containers_of
 from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, name_of, namespace_of, owners_of, uid_of
@@ -137,7 +138,7 @@ class PodOperator:
 
     async def _keep_logs(self) -> None:
         spec, place = self._pod["spec"], {"namespace": namespace_of(self._pod), "pod": name_of(self._pod)}
-        kubelet = spec.get("nodeName", "").replace("worker", "kubelet")
+        kubelet = spec.get("nodeName") and kubelet_of(spec["nodeName"])
         with self._log.open("ab") as file:
             for container in (*spec.get("initContainers", ()), *spec["containers"]) if kubelet else ():
                 body = {**place, "container": container["name"], "tail": LOG_LINES}

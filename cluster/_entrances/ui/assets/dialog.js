@@ -71,6 +71,9 @@ function MachineActions({ machine: id, inside }) {
       ${machine.off || shown().cluster?.gym ? html`<${Choice} title="Power on" entry=${{ poweron: id }}>It boots with its disks.<//>`
         : html`<${Choice} id="poweroff" title="Power off" fault=${{ poweroff: id }}>${machine.own ? "Its host ends at once." : "Its processes and containers end at once."}<//>`}
       ${machine.pods && html`<${Choice} id="drain" title="Drain" fault=${{ drain: id }}>Its pods move to other nodes.<//>`}
+      ${machine.pods && !machine.off && html`
+        <${Choice} id="shutdown" title="Shut down" fault=${{ poweroff: { targets: id, way: "graceful" } }}>With a shutdownGracePeriod, its kubelet first ends its pods.<//>
+        <${Choice} id="runtime" title="Stop its runtime" fault=${{ runtime: id }}>Its containers go on, but none can start or stop.<//>`}
       ${member && html`<${Choice} title="Slow disk" fault=${{ disk: { targets: member, way: "slow", by: "200ms" } }}>Each sync of ${member} takes 200 ms.<//>`}
     </div>
     <${Processes} machine=${machine} />

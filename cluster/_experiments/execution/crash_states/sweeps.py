@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.node_hosts import kubelet_of
 from cluster._experiments.checkers.application import application_of, without_addons
 from cluster._experiments.checkers.inventory import Inventory, SeenPod
 from cluster._experiments.checkers.own_clients import unanswered_at_last
@@ -86,7 +87,7 @@ class _Sweeper:
         return pod
 
     def _trials(self, pod: SeenPod, readers: Sequence[Reader], judge: Judge) -> Trials:
-        kubelet = f"kubelet-{pod.node.rpartition('-')[2]}"
+        kubelet = kubelet_of(pod.node)
         return Trials(self._sweep, RecoveringPod(self._context, pod.name, kubelet, readers), judge)
 
     # ── the readers and the checks ───────────────────────────────────────────────────────────────────────────

@@ -66,6 +66,8 @@ class ActionResult:
     """Whether the action has written to the cluster's store what only a client of the cluster can undo."""
     is_loop: bool = False
     """This process keeps it going."""
+    lasts_from: float = 0.0
+    """The time of the run from which its `for` counts, if that is later than its beginning."""
     wipes: bool = False
     """Whether the hosts come back with empty disks."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)

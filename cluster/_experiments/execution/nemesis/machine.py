@@ -13,7 +13,7 @@ from cluster._experiments.execution.nemesis.action import ActionContext, ActionR
 from cluster._experiments.execution.nemesis.evictions import Evictor, current, watches_budgets
 from cluster._experiments.history.run import Eviction
 from cluster._kubernetes.api.meta import Object, controller_of, name_of, uid_of
-from cluster._kubernetes.api.views import pod_terminal
+from cluster._kubernetes.api.views import is_mirror_pod, pod_terminal
 
 EVICTION_TIMEOUT = 30.0
 """Seconds after which a drain gives up on pods that are still there, unless its entry has `within`."""
@@ -88,7 +88,7 @@ async def uncordon(context: RunContext, machines: Sequence[str], holder: str) ->
 
 
 async def drain(act: ActionContext) -> ActionResult:
-    """Cordon the machine and evict its pods, except those of DaemonSets, which would be created there again."""
+    """Cordon the machine and evict its pods, except mirror pods and those of DaemonSets, which would come again."""
     machines, client = await act.targets("machines"), await act.context.client()
     holder = await _cordon(act, machines)
     hits, evictions = [], list[Eviction]()
@@ -119,7 +119,7 @@ async def _empty(act: ActionContext, evictor: Evictor, machine: str) -> set[str]
     end = loop.time() + act.time_limit(EVICTION_TIMEOUT)
     while True:
         pods = (await client.list("Pod", fields=f"spec.nodeName={machine}"))["items"]
-        pods = [p for p in pods if (controller_of(p) or {}).get("kind") != "DaemonSet"]
+        pods = [p for p in pods if (controller_of(p) or {}).get("kind") != "DaemonSet" and not is_mirror_pod(p)]
         if act.arg("keepFinished"):
             pods = [pod for pod in pods if not pod_terminal(pod)]
         evictor.keep_only(pods)

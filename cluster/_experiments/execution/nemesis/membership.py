@@ -41,6 +41,7 @@ def changing(act: ActionContext) -> Iterator[None]:
 async def grow(act: ActionContext) -> ActionResult:
     context, admin = act.context, await membership_admin(act)
     joined: list[str] = []
+    objection = await membership.etcd_objection(context)
     for _ in range(act.arg("members")):
         member = f"store-{context.next_member()}"
         machine = membership.free_machine(context, member) or member.replace("store", "master")
@@ -48,9 +49,8 @@ async def grow(act: ActionContext) -> ActionResult:
             await membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT)
         joined.append(member)
     hits = [(member, "votes", 1, 0) for member in joined]
-    return ActionResult(
-        f"{join_names(joined)} joins the store", tuple(joined), (), act.plain_args(), hits=hits, evidence="done"
-    )
+    name = f"{join_names(joined)} joins the store" + (f", although {objection}" if objection else "")
+    return ActionResult(name, tuple(joined), (), act.plain_args(), hits=hits, evidence="done")
 
 
 async def shrink(act: ActionContext) -> ActionResult:

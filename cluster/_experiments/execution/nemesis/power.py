@@ -10,8 +10,9 @@ from typing import Any
 from cluster._experiments.execution.ended_containers import is_ready
 from cluster._experiments.execution.nemesis import containers
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, EvidenceKind, join_names
+from cluster._experiments.execution.nemesis.nodes import is_graceful, shutdown_name
 from cluster._experiments.execution.nemesis.process import follow_boots
-from cluster._experiments.execution.nemesis.workers import end_machines, with_power
+from cluster._experiments.execution.nemesis.workers import end_machines, shut_down_machines, with_power
 from cluster._experiments.scenario import crash_states
 from cluster._experiments.scenario.actions import CRASH_CALLS, CRASH_POINT_TIMEOUT
 from cluster._world.container_rules import CrashPoint, why_out_of_reach
@@ -31,7 +32,11 @@ def _power_cut(act: ActionContext) -> PowerCut:
 
 
 async def poweroff(act: ActionContext) -> ActionResult:
-    return await cut_power(act, await machines_meant(act), _power_cut(act))
+    machines = await machines_meant(act)
+    if not is_graceful(act):
+        return await cut_power(act, machines, _power_cut(act))
+    result = await cut_power(act, machines, PowerCut("kept"))
+    return replace(result, name=shutdown_name(act, "shut down", machines), lasts_from=act.context.log.now())
 
 
 async def cut_power(act: ActionContext, machines: Sequence[str], cut: PowerCut) -> ActionResult:
@@ -44,7 +49,7 @@ async def cut_power(act: ActionContext, machines: Sequence[str], cut: PowerCut) 
     if not any(was_up for _, _, was_up, _ in hits) and (powered := await with_power(act, machines)):
         hits, evidence = [(machine, "lost power", 1, 0) for machine in powered], "done"
     act.since = act.context.log.now()  # or a request that left while the targets were looked up would count as in it
-    losses = await end_machines(act, machines, cut)
+    losses = await (shut_down_machines if is_graceful(act) else end_machines)(act, machines, cut)
 
     async def undo() -> None:
         existing = await act.machines()

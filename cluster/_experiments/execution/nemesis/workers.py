@@ -10,11 +10,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from cluster._base.cluster_names import in_world, split
+from cluster._base.cluster_names import in_world
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.ended_containers import node_of
 from cluster._experiments.execution.nemesis import containers
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionFunction, ActionResult
+from cluster._experiments.execution.nemesis.nodes import is_graceful, is_node, shut_down, shutdown_name
 from cluster._experiments.scenario.actions import DISK_FAULTS
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.container_rules import (
@@ -32,10 +33,10 @@ _ON_PROGRAMS = ("clockJump", "clockStrobe", "clockDrift", "disk")
 
 
 async def named_workers(act: ActionContext) -> tuple[str, ...]:
-    """Returns the workers that the targets name as whole machines."""
+    """Returns the nodes that the targets name as whole machines."""
     since, names = act.since, await act.targets("any")
     act.since = since or act.since
-    return tuple(name for name in names if split(name)[1].startswith("worker-"))
+    return tuple(name for name in names if is_node(act, name))
 
 
 async def with_containers(act: ActionContext, on_hosts: ActionFunction) -> ActionResult:
@@ -44,6 +45,8 @@ async def with_containers(act: ActionContext, on_hosts: ActionFunction) -> Actio
     if action == "disk" and act.arg("way") not in DISK_FAULTS:
         on_hosts = _spare_hosts
     reaches_containers = action in _ON_PROCESSES or (action in _ON_PROGRAMS and act.has_real_containers)
+    if action == "restart" and is_graceful(act):
+        return await _reboot_gracefully(act, on_hosts)
     if not reaches_containers or not (workers := await named_workers(act)):
         return await on_hosts(act)
     if action == "restart":
@@ -78,6 +81,16 @@ async def end_machines(act: ActionContext, machines: Sequence[str], cut: PowerCu
     await _end_rules(act, PauseContainer, machines)
     act.observer.note_power_cut(machines)
     return [loss for of_machine in losses for loss in of_machine]
+
+
+async def shut_down_machines(act: ActionContext, machines: Sequence[str], cut: PowerCut) -> list[VolumeLoss]:
+    """Does the same for each machine once its kubelet has ended its pods."""
+
+    async def end(machine: str) -> None:
+        await end_machines(act, [machine], cut)
+
+    await shut_down(act, machines, end)
+    return []
 
 
 async def _end_rules(act: ActionContext, kind: type[ContainerRule], machines: Sequence[str]) -> None:
@@ -142,6 +155,15 @@ async def _end_containers(act: ActionContext, result: ActionResult, workers: Seq
     if act.arg("disk") == "wipe" and act.has_real_containers:
         result.container_rules = await act.install_rules([replace(containers.WIPE, src=tuple(workers))])
         await act.undo_rules(result.container_rules)()
+
+
+async def _reboot_gracefully(act: ActionContext, on_hosts: ActionFunction) -> ActionResult:
+    machines = await act.targets("machines")
+    await shut_down_machines(act, machines, PowerCut("kept"))
+    since = act.since
+    booted = await _reboot(act, [machine for machine in machines if is_node(act, machine)], on_hosts)
+    act.since = since
+    return replace(booted, name=shutdown_name(act, "reboot", machines), losses=booted.losses or [])
 
 
 async def _reboot(act: ActionContext, workers: Sequence[str], on_hosts: ActionFunction) -> ActionResult:

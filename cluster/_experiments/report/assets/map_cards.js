@@ -8,7 +8,7 @@ const MapCards = {
   SIGNS: { down: "✕ ", paused: "‖ " },
 
   label(host, state) {
-    const component = host.replace(/^.*\.|-\d+$/g, "");
+    const component = host.replace(/^.*\.|-m?\d+$/g, "");
     return (this.SIGNS[state] || "") + (this.SHORT[component] || component);
   },
 
@@ -31,7 +31,7 @@ const MapCards = {
     for (const line of machine.lines || []) this.add(card, "span", "", line);
     this.processes(this.add(card, "span", "map-processes"), machine);
     for (const timer of timers.slice(0, 2)) this.timer(card, timer);
-    if (machine.node) this.pods(this.add(card, "span", "map-pods"), machine, this.ROWS - timers.length);
+    if (machine.node) this.pods(this.add(card, "span", "map-pods"), machine, this.ROWS - Math.min(2, timers.length) - (machine.role ? 2 : machine.node.why ? 1 : 0));
   },
 
   belief(head, { belief, isReady, truth, differs }) {
@@ -50,9 +50,11 @@ const MapCards = {
     this.add(line.previousSibling, "span", "map-tally", `votes: ${granted}, needs ${Math.floor(voters / 2) + 1}`);
   },
 
-  processes(line, { processes, zone, shade, node }) {
-    const isFull = node?.differs || node?.taints.length > 0;
+  processes(line, { processes, zone, shade, node, role }) {
+    const isFull = !role && (node?.differs || node?.taints.length > 0 || node?.why);
+    line.classList.toggle("wraps", Boolean(node && (role || node.why)));
     if (node?.differs) this.add(line, "span", "map-truth", `in truth: ${node.truth}`);
+    if (node?.why) this.add(line, "span", "map-taint", node.why);
     for (const { name, state, leads } of isFull ? [] : processes) {
       this.add(line, "span", `is-${state}${leads ? " leads" : ""}`, this.label(name, state) + (leads ? "★" : "")).title = `${name}: ${state}${leads ? ", elected" : ""}`;
     }

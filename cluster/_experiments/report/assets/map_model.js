@@ -1,7 +1,7 @@
 // What the map says about a moment: each node's pods, the timers that run out, and where the API is wrong. The report and
 // the live page each give it their facts, and it decides the rest for both. It computes only; map_cards.js draws.
 //
-// node:  {ready, off, taints}    pod: {key, node, word, ready, leaving, phase, workload, runs}    (map_data.py)
+// node:  {ready, off, taints, why}    pod: {key, node, word, ready, leaving, phase, workload, runs}    (map_data.py)
 // timer: {host, machine, name, about, due, all, votes, voters}
 
 const MapModel = {
@@ -14,9 +14,12 @@ const MapModel = {
   // Adds `node`, `pods` and `timers` to each machine. Returns what the legend shows.
   // `cut(a, b)` says whether no message gets from one machine to another. With `concealed`, only the API's view is shown.
   furnish(machines, { time, nodes, pods, timers, cut, concealed }) {
+    pods = pods.filter(({ workload }) => !workload.startsWith("Node/")); // mirror pods repeat a master's processes
     const workloads = this.workloads(pods);
     const masters = machines.filter(({ processes }) => processes.some(({ name }) => /(^|\.)apiserver-\d+$/.test(name)));
     const podsOn = this.group(pods, (pod) => pod.node);
+    // Only a DaemonSet that tolerates the masters' taint can lack a pod there.
+    const onMasters = new Set(masters.flatMap(({ name }) => podsOn.get(name) || []).map((pod) => this.workloadOf(pod)));
     const running = timers.map((timer) => this.timer(timer, time)).sort((a, b) => a.rank - b.rank || a.left - b.left);
     const evictions = new Map(running.filter(({ name }) => name === "toleration").map((timer) => [timer.about, timer]));
     const timersOn = this.group(running.filter(({ name }) => name !== "toleration"), (timer) => (timer.name === "node-grace" ? timer.about : timer.machine));
@@ -28,7 +31,8 @@ const MapModel = {
       const own = podsOn.get(machine.name) || [];
       machine.node = this.node(node, truth);
       machine.pods = own.map((pod) => this.pod(pod, workloads, truth, evictions.get(pod.key))).sort((a, b) => a.key.localeCompare(b.key));
-      machine.lacks = [...workloads.values()].filter(({ id, kind }) => kind === "DaemonSet" && !own.some((pod) => this.workloadOf(pod) === id));
+      const isExpected = ({ id }) => !masters.includes(machine) || onMasters.has(id);
+      machine.lacks = [...workloads.values()].filter((workload) => workload.kind === "DaemonSet" && isExpected(workload) && !own.some((pod) => this.workloadOf(pod) === workload.id));
     }
     const waiting = (podsOn.get("") || []).map((pod) => this.pod(pod, workloads, ""));
     const showsTruth = nodes.size ? machines.some(({ node }) => node?.truth) : undefined;
@@ -56,18 +60,21 @@ const MapModel = {
   },
 
   truth({ name, off, processes }, masters, cut) {
-    const kubelet = processes.find((process) => /(^|\.)kubelet-\d+$/.test(process.name));
+    const kubelet = processes.find((process) => /(^|\.)kubelet-m?\d+$/.test(process.name));
     if (off) return "off";
     if (kubelet?.state === "down" || kubelet?.state === "paused") return `kubelet ${kubelet.state}`;
-    const isCutOff = masters.length > 0 && masters.every((master) => cut(name, master.name) || cut(master.name, name));
+    const isCutOff = masters.length > 0 && masters.every((master) => master.name !== name && (cut(name, master.name) || cut(master.name, name)));
     return isCutOff ? "cut off" : "up";
   },
 
-  node({ ready, off, taints }, truth) {
+  // `why` is the reason that the node's own kubelet gives for not being ready. The API is then not mistaken.
+  node({ ready, off, taints, why }, truth) {
     const isReady = ready === "True";
     const belief = (isReady ? "Ready" : "NotReady") + (off ? ", cordoned" : "");
     const evicting = taints.filter((taint) => taint.endsWith(":NoExecute")).map((taint) => taint.replace(/^.*\//, ""));
-    return { belief, isReady, truth: isReady && truth === "up" ? "" : truth, differs: Boolean(truth) && isReady !== (truth === "up"), taints: evicting };
+    const isOwnWord = ready === "False" && truth === "up";
+    const differs = Boolean(truth) && !isOwnWord && isReady !== (truth === "up");
+    return { belief, isReady, truth: (isReady && truth === "up") || isOwnWord ? "" : truth, differs, taints: evicting, why: ready === "False" ? why : "" };
   },
 
   pod(pod, workloads, machine, timer) {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.actions import ABRUPT, ACTIONS
 from cluster._experiments.scenario.files import is_outage
 from cluster._experiments.scenario.model import Scenario, Step
 
@@ -75,6 +75,7 @@ def faults_of(scenario: Scenario) -> list[str]:
             look(step.steps)
             if ACTIONS[step.action].group not in QUIET:
                 way = step.args.get("way") or step.args.get("shape") or ""
+                way = "" if way == ABRUPT else way
                 found[f"{step.action} {way}".strip()] = None
 
     look(scenario.timeline)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from cluster._base.node_hosts import CONTROL_PLANE_ROLE
 from cluster._kubernetes.apiserver.admission.review import CREATE, DELETE, UPDATE, Plugin, Review, Sources
 from cluster._kubernetes.apiserver.auth.node_authorizer import node_of, objects_used_by
 
@@ -88,6 +89,8 @@ def _node(node: str, review: Review) -> None:
     changed = {key for key, value in _labels(new).items() if before.get(key) != value} | (
         set(before) - set(_labels(new))
     )
+    if old is None and node.startswith("master-"):  # kubeadm would add it with the administrator's certificate
+        changed.discard(CONTROL_PLANE_ROLE)
     wrong = sorted(key for key in changed if not _allowed_label(key))
     if wrong:
         verb = "set" if old is None else "modify"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import lru_cache
 
+from cluster._base.node_hosts import node_of_host
 from cluster._kubernetes.apiserver.auth.attributes import (
     AUTHENTICATED,
     MANAGER,
@@ -33,11 +34,11 @@ def user_of_host(name: str) -> UserInfo:
     if name.startswith(POD):
         return service_account_user(name.split("/")[1], "default")
     component, dash, number = name.rpartition("-")
-    if dash and number.isdecimal():
-        if component == "kubelet":
-            return UserInfo(f"{NODE}worker-{number}", (NODES, AUTHENTICATED))
-        if component in _COMPONENTS:
-            return _COMPONENTS[component]
+    node = node_of_host(name)
+    if node and component == "kubelet":
+        return UserInfo(f"{NODE}{node}", (NODES, AUTHENTICATED))
+    if node or (dash and number.isdecimal()):
+        return _COMPONENTS.get(component, ADMIN)
     return ADMIN
 
 

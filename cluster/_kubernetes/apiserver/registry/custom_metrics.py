@@ -17,6 +17,7 @@ import asyncio
 from collections.abc import Sequence
 
 from cluster._base.errors import StatusError
+from cluster._base.node_hosts import kubelet_of
 from cluster._kubernetes.api import selectors
 from cluster._kubernetes.api.meta import Object, annotations_of, labels_of, name_of
 from cluster._kubernetes.apiserver.registry.metrics_api import KUBELET_TIMEOUT
@@ -83,7 +84,7 @@ class CustomMetricsApi:
         async def read(node: str) -> list[Object]:
             body = {"namespace": namespace, "pods": by_node[node], "metric": metric, "labels": labels}
             try:
-                kubelet = f"kubelet-{node.rpartition('-')[2]}"
+                kubelet = kubelet_of(node)
                 answer = await self._rpc.call(kubelet, "kubelet.metric", body, timeout=KUBELET_TIMEOUT)
             except StatusError:
                 return []

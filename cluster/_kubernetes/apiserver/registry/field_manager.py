@@ -84,7 +84,7 @@ def manager_of_call(kind: Kind, call: Call, now: float, subresource: str = "") -
 
 @lru_cache(maxsize=16_384)
 def _component_of(host: str) -> str:
-    return re.sub(r"-\d+$", "", host)
+    return re.sub(r"-m?\d+$", "", host)
 
 
 def _struct(kind: Kind) -> Struct:

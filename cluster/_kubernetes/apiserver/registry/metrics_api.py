@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._base.node_hosts import kubelet_of
 from cluster._kubernetes.api import selectors
 from cluster._kubernetes.api.meta import Object, key_of, name_of, timestamp
 from cluster._kubernetes.apiserver.storage.watch_cache import Selection, WatchCache
@@ -52,7 +53,7 @@ class MetricsApi:
     async def _read_usage(self, nodes: list[str]) -> list[Object]:
         async def read(node: str) -> Object | None:
             try:
-                kubelet = f"kubelet-{node.rpartition('-')[2]}"
+                kubelet = kubelet_of(node)
                 answer: Object = await self._rpc.call(kubelet, "kubelet.usage", {}, timeout=KUBELET_TIMEOUT)
             except StatusError:
                 return None

@@ -56,7 +56,8 @@ def test_every_theme_and_fault_is_drawn_and_gives_a_valid_scenario(name):
     catalogue, drawn = catalogue_of(shipped), set()
     assert {plan.theme for plan in plans} == set(catalogue.default_themes)
     if name == "cluster":
-        plans += [draw(files.load("hunt/timers", CHECKS), seed) for seed in range(20)]
+        on_request = [files.load(f"hunt/{theme}", CHECKS) for theme in ("timers", "machines")]
+        plans += [draw(each, seed) for each in on_request for seed in range(20)]
     for plan in plans:
         faults = {move.fault for move in (*moves(plan), plan.first) if move}
         if plan.seed < 10 or faults - drawn:

@@ -82,11 +82,7 @@ WRONG = [
     ),
     (
         "store-0 is NotReady",
-        "store-0 is on a master, and masters are no nodes, in 'store-0 is NotReady'; such as worker-1",
-    ),
-    (
-        "node master-0 is Ready",
-        "master-0 is a master, and masters are no nodes, in 'node master-0 is Ready'; such as worker-1",
+        "store-0 is a program of a master, and no node, in 'store-0 is NotReady'; such as worker-1",
     ),
     (
         "lease kube-scheduler is held by",

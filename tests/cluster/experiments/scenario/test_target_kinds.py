@@ -46,7 +46,7 @@ def read(action, fields):
 def refused(action, fields, monkeypatch):
     """Returns the refusals of an entry, which the reader must raise with their advice."""
     with monkeypatch.context() as patch:
-        patch.setattr(target_semantics, "refusals", lambda step: ())
+        patch.setattr(target_semantics, "refusals", lambda step, master_nodes: ())
         found = list(refusals(read(action, fields).timeline[0]))
     if found:
         with pytest.raises(UsageError) as caught:
@@ -70,7 +70,7 @@ def test_advice_leads_to_an_entry_that_is_accepted(action, name, monkeypatch):
 
 def test_only_these_actions_take_no_pod(monkeypatch):
     without = {a for a, name in AIMED if refused(a, {name: PODS[0], **NEEDED.get(a, ({},))[0]}, monkeypatch)}
-    assert without == {*"killAfter leave cordon drain shrink replaceMember moveLeader loseDisk api".split()}
+    assert without == {*"killAfter leave cordon drain shrink replaceMember moveLeader loseDisk api runtime".split()}
 
 
 @pytest.mark.parametrize("entry", ["cordon: leader:scheduler", "shrink: node-of:web-0", "moveLeader: pod:web-0"])

@@ -120,7 +120,7 @@ def test_the_controllers_use_exactly_the_rules_that_have_a_sentence():
 def test_every_sentence_renders_as_one_short_line():
     texts = "kind owner owner_kind controller message node taint pod next set claim job outcome schedule due reason"
     texts += " dependent finalizer namespace service volume"
-    numbers = "seconds wanted number before replicas partition failures count is_new"
+    numbers = "seconds wanted number before replicas partition failures count is_new attempts"
     facts = dict.fromkeys(texts.split(), "worker-1") | dict.fromkeys(numbers.split(), 2)
     facts |= {"verb": "create", "taints": ["unreachable:NoExecute"], "pods": ["web-0"]}
     for rule in SENTENCES:

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._base.node_hosts import host_on
 from cluster._kubernetes.api.meta import Object, name_of, namespace_of, parse_time
 from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest.requests import parse_bool_parameter, parse_int_parameter
@@ -22,7 +23,7 @@ def kubelet_of(pod: Object) -> str:
     node = (pod.get("spec") or {}).get("nodeName") or ""
     if not node:
         raise bad_request(f"pod {name_of(pod)} does not have a host assigned")
-    return f"kubelet-{node.rpartition('-')[2]}"
+    return host_on(node, "kubelet")
 
 
 def container_of(pod: Object, requested: str) -> str:

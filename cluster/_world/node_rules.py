@@ -1,0 +1,25 @@
+"""The faults that a node's kubelet applies itself, in every world, as that kubelet sees them."""
+
+from __future__ import annotations
+
+from typing import TypeVar
+
+from cluster._world.api_faults import ApiFaultInjector
+from cluster._world.faults import NodeRule
+from cluster._world.host import Host
+
+Kind = TypeVar("Kind", bound=NodeRule)
+
+
+def node_rules(host: Host, kind: type[Kind]) -> list[Kind]:
+    """Returns the rules of a kind that are in force on the host's machine, the earliest first."""
+    faults = host.faults
+    if not isinstance(faults, ApiFaultInjector):
+        return []
+    return [rule for rule in faults.rules.rules if isinstance(rule, kind) and faults.machine in rule.src]
+
+
+def count_hit(host: Host, rule: NodeRule, effect: str) -> None:
+    """Adds to the rule's evidence that it has had this effect on the host's machine."""
+    assert isinstance(host.faults, ApiFaultInjector)  # or else it would have no rules
+    host.faults.rules.count(rule.id, host.faults.machine, effect, True)

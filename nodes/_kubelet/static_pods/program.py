@@ -1,0 +1,183 @@
+"""One program of a master: probes its process, restarts it when that fails, and knows its pod's status."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import meta
+from cluster._world.container_rules import KEPT_DOWN
+from cluster._world.decisions.values import Decision, Earlier, Silence, Started, Trigger, record, subject_of
+from cluster._world.host import Process
+from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.observed_state import NEVER, ContainerFacts, Object, PodFacts, Termination, key_of
+from nodes._kubelet.podstate import PodActions, Waiting
+from nodes._kubelet.podstatus import NodeAddress, render
+from nodes._kubelet.prober import Prober, ProbeTarget
+from nodes._kubelet.probes import Purpose
+from nodes._kubelet.static_pods import manifests
+from nodes._runtime.interface import LOST_EXIT_CODE, LOST_REASON, ProbeResult
+
+_KILLED = 137
+
+
+class Program:
+    """`pod` is its static pod, or the mirror of that once there is one. `changed` is called for a new status."""
+
+    def __init__(self, context: KubeletContext, host: str, changed: Callable[[], None]) -> None:
+        self.host = host
+        self.pod = manifests.static_pod(host.rpartition("-")[0], context.config.node)
+        self._context, self._changed = context, changed
+        self._name = self.pod["spec"]["containers"][0]["name"]
+        self._subject = subject_of("Pod", self.pod)
+        self._started_at = context.host.clock.now()
+        self._process = Process("down", 0)
+        self._facts = ContainerFacts()
+        self._prober: Prober | None = None
+        self._is_stopping = False
+        self._last_decision = ""
+
+    # ── its process ──────────────────────────────────────────────────────────────────────────────────────────
+
+    def observe(self, process: Process) -> None:
+        """Takes the state of the process, as each relist finds it."""
+        before, self._process = self._process, process
+        ran, runs = before.state != "down", process.state != "down"
+        if ran and (not runs or process.boot != before.boot):
+            self._take_exit()
+        if runs and (not ran or process.boot != before.boot):
+            self._take_start(is_adopted=before.boot == 0)
+        elif not runs and before.boot == 0:
+            self._facts = ContainerFacts(process.boot - 1, "exited", ended=self._lost(process.boot - 1))
+            self._decide("container-kept-down", self._silence(), waits=True)
+            self._changed()
+
+    def _take_start(self, *, is_adopted: bool) -> None:
+        now, attempt = self._context.instant(), self._process.boot - 1
+        last = self._facts.ended or (self._lost(attempt - 1) if attempt else None)
+        self._facts, self._is_stopping = ContainerFacts(attempt, "running", now.wall, last=last), False
+        container = self.pod["spec"]["containers"][0]
+        target = ProbeTarget(key_of(self.pod, self._name, attempt), container, self._context.config.node_ip, now.mono)
+        probes = manifests.probes_of(self.pod, self._context.config.timing)
+        self._prober = Prober(self._context, target, probes, self._probe_failed, self._take_health, probe=self._probe)
+        self._prober.update()
+        if is_adopted:
+            self._decide("container-started", Started())
+        else:
+            self._decide("container-restarted", Earlier("", self._subject, "container-exited"))
+        self._changed()
+
+    def _take_exit(self) -> None:
+        self.close()
+        now, facts = self._context.instant(), self._facts
+        ended = Termination(facts.attempt, _KILLED, now.mono, facts.started_at, now.wall, reason="Error")
+        self._facts = ContainerFacts(facts.attempt, "exited", ended=ended, last=facts.last)
+        cause = Earlier("", self._subject, "container-stopped") if self._is_stopping else self._silence()
+        self._decide("container-exited", cause, code=_KILLED, reason="Error")
+        if self._process.state == "down":
+            self._decide("container-kept-down", self._silence(), waits=True)
+        self._changed()
+
+    def _lost(self, attempt: int) -> Termination:
+        """Returns the end of an incarnation that this kubelet has not seen."""
+        now = self._context.instant()
+        return Termination(attempt, LOST_EXIT_CODE, now.mono, now.wall, now.wall, reason=LOST_REASON)
+
+    def adopt(self, mirror: Object) -> None:
+        """Takes the mirror pod. If that shows the same process, an earlier kubelet knew more of it."""
+        self.pod = mirror
+        entry: Object = next(iter((mirror.get("status") or {}).get("containerStatuses") or ()), {})
+        running = entry.get("state", {}).get("running")
+        if running and self._prober is not None and entry.get("restartCount") == self._facts.attempt:
+            self._facts = replace(self._facts, started_at=meta.parse_time(running["startedAt"]))
+            self._prober.prime(bool(entry.get("started")), bool(entry.get("ready")))
+            self._prober.update()
+            self._take_health()
+
+    def close(self) -> None:
+        if self._prober is not None:
+            self._prober.close()
+            self._prober = None
+
+    # ── probes ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def _probe(self, action: Mapping[str, Any], timeout: float) -> ProbeResult:
+        """Only the apiserver's pages depend on more than that its process runs."""
+        if self._process.state == "paused":
+            await asyncio.sleep(timeout)
+        if self._process.state != "running":
+            return ProbeResult(False, f"no answer within {timeout:g} s")
+        if not self.host.startswith("apiserver-"):
+            return ProbeResult(True)
+        try:
+            checks = await self._context.client.with_timeout(timeout).health()
+        except StatusError as error:
+            return ProbeResult(False, str(error))
+        ignored = () if action["httpGet"]["path"] == "/readyz" else ("shutdown",)
+        if failed := [name for name, passes in checks.items() if not passes and name not in ignored]:
+            return ProbeResult(False, f"HTTP probe failed with statuscode: 500; these checks fail: {', '.join(failed)}")
+        return ProbeResult(True)
+
+    def _probe_failed(self, purpose: Purpose, message: str) -> None:
+        self._emit("Warning", "Unhealthy", f"{purpose.capitalize()} probe failed: {message}")
+
+    def _take_health(self) -> None:
+        if self._prober is None:
+            return
+        before, health = self._facts.health, self._prober.health
+        self._facts = replace(self._facts, health=health)
+        if health.ready and not before.ready:
+            self._decide("pod-ready", Earlier("", self._subject, self._last_decision))
+        elif before.ready and not health.ready:
+            self._decide("pod-probe-failed", self._silence(), message=self._prober.failures.get("readiness", ""))
+        if not health.alive and not self._is_stopping:
+            self._is_stopping = True
+            self._context.spawn(self._restart(health.why, self._prober.failures.get(health.why, "")))
+        self._changed()
+
+    async def _restart(self, probe: str, failure: str) -> None:
+        context, boot = self._context, self._process.boot
+        await context.runtime_health.wait_usable()
+        if (self._process.boot, self._is_stopping) != (boot, True):
+            return  # its user has restarted it meanwhile
+        self._emit("Normal", "Killing", f"Container {self._name} failed {probe} probe, will be restarted")
+        self._decide("container-stopped", self._silence(), cause=probe, message=failure)
+        if self._process.state == "paused":  # SIGTERM does not reach it
+            await asyncio.sleep(manifests.GRACE * manifests.time_share(context.config.timing))
+        context.host.mark("program-restarted")
+        await context.host.processes.restart(self.host, boot)
+
+    # ── what it reports ──────────────────────────────────────────────────────────────────────────────────────
+
+    def status(self) -> Object:
+        config, waiting = self._context.config, {}
+        if self._facts.phase != "running":
+            waiting[self._name] = Waiting(KEPT_DOWN, f"{self.host} has ended, and stays down until you start it")
+        facts = PodFacts({self._name: self._facts}, config.node_ip, self._started_at)
+        outcome = PodActions((), NEVER, "Running", waiting, initialized=True)
+        return render(self.pod, facts, outcome, NodeAddress(config.node, config.node_ip), self._context.instant())
+
+    def reason_of_write(self, old: Mapping[str, Any], new: Mapping[str, Any], revision: int) -> Decision:
+        return Decision(self._subject, "mirror-updated", {}, (Earlier("", self._subject, self._last_decision),))
+
+    def note_write(self, decision: Decision, revision: int) -> None:
+        # A decision ends only the waits of its own controller.
+        record(self._context.host, decision._replace(facts={"controller": "status-manager"}, revision=revision))
+
+    def _emit(self, type: str, reason: str, message: str) -> None:
+        self._context.emit(self.pod, type, reason, message)
+
+    def _silence(self) -> Silence:
+        """An apiserver that runs fails its probes for the same reasons that keep this kubelet from the store."""
+        seconds = self._context.config.timing.control_plane_probe
+        if self.host.startswith("apiserver-") and self._process.state == "running" and self._prober is not None:
+            return Silence(self._context.host.name, "apiserver.health", seconds, through_store=True)
+        return Silence(self.host, "*", seconds)
+
+    def _decide(self, rule: str, trigger: Trigger, *, waits: bool = False, **facts: Any) -> None:
+        self._last_decision = rule
+        facts |= {"container": self._name, "alone": True, "attempt": self._facts.attempt}
+        record(self._context.host, Decision(self._subject, rule, facts, (trigger,), waits))

@@ -1,0 +1,179 @@
+"""Masters that are nodes, orderly shutdowns and failing runtimes, in the simulator.
+
+tests/fidelity/stories/written.py holds the same faults against real kubelets.
+"""
+
+import pytest
+
+from capstan import Cluster, UsageError
+from cluster._kubernetes.api import meta, views
+
+ROLE = "node-role.kubernetes.io/control-plane"
+PERIODS = {"shutdownGracePeriod": "10s", "shutdownGracePeriodCriticalPods": "4s"}
+SLOW_TO_END = {"lifecycle": {"preStop": {"sleep": {"seconds": 20}}}}
+
+
+def pod(name, node="worker-0", container=(), **fields):
+    spec = {"nodeName": node, "containers": [{"name": "c", "image": "nginx", **dict(container)}], **fields}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+
+
+def daemonset(name, **fields):
+    spec = {"containers": [{"name": "c", "image": "nginx"}], **fields}
+    spec = {
+        "selector": {"matchLabels": {"app": name}},
+        "template": {"metadata": {"labels": {"app": name}}, "spec": spec},
+    }
+    return {"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": name}, "spec": spec}
+
+
+def start(cluster, *pods):
+    for each in pods:
+        cluster.apply(each)
+        cluster.wait(f"pod {meta.name_of(each)} is Ready")
+
+
+def readiness(cluster, node="worker-0"):
+    return meta.condition(cluster.get("Node", node), "Ready")
+
+
+def status(cluster, name):
+    return cluster.get("Pod", name)["status"]
+
+
+def mirror(cluster, name):
+    return cluster.get("Pod", name, "kube-system")
+
+
+def restarts(cluster, name):
+    return mirror(cluster, name)["status"]["containerStatuses"][0]["restartCount"]
+
+
+@pytest.fixture
+def kubeadm():
+    with Cluster.simulated(masters=1, workers=1, master_nodes=True) as cluster:
+        cluster.sleep(1)
+        yield cluster
+
+
+@pytest.fixture
+def prepared():
+    with Cluster.simulated(masters=1, workers=2, kubelet=PERIODS) as cluster:
+        yield cluster
+
+
+def test_only_a_daemonset_that_tolerates_the_taint_runs_on_a_master(kubeadm):
+    kubeadm.apply(daemonset("plain"))
+    kubeadm.apply(daemonset("tolerant", tolerations=[{"key": ROLE, "effect": "NoSchedule"}]))
+    kubeadm.sleep(2)
+    places = {(meta.labels_of(each)["app"], views.pod_node(each)) for each in kubeadm.list("Pod")}
+    assert places == {("plain", "worker-0"), ("tolerant", "worker-0"), ("tolerant", "master-0")}
+    assert meta.labels_of(kubeadm.get("Node", "master-0"))[ROLE] == ""
+
+
+def test_a_deleted_mirror_pod_returns_and_its_program_goes_on(kubeadm):
+    before = meta.uid_of(mirror(kubeadm, "etcd-master-0"))
+    kubeadm.delete("Pod", "etcd-master-0", "kube-system")
+    kubeadm.sleep(3)
+    after = mirror(kubeadm, "etcd-master-0")
+    assert (meta.uid_of(after) != before, views.pod_ready(after), restarts(kubeadm, "etcd-master-0")) == (True, True, 0)
+
+
+def test_a_paused_program_is_restarted_and_a_killed_one_stays_down(kubeadm):
+    kubeadm.pause("scheduler-0")
+    killed = kubeadm.kill("controller-manager-0")
+    kubeadm.sleep(12)
+    assert (restarts(kubeadm, "kube-scheduler-master-0"), len(kubeadm.faults())) == (1, 1)
+    assert not views.pod_ready(mirror(kubeadm, "kube-controller-manager-master-0"))
+    steps = kubeadm.why("pod/kube-scheduler-master-0", "kube-system").steps
+    assert [step.rule for step in steps if step.rule in ("container-stopped", "heal")] == ["container-stopped"]
+    killed.heal()
+    kubeadm.wait(lambda: views.pod_ready(mirror(kubeadm, "kube-controller-manager-master-0")), 5)
+
+
+def test_a_managed_master_is_no_node(prepared):
+    with pytest.raises(UsageError, match="master-0"):
+        prepared.fault("runtime", "master-0")
+    with pytest.raises(UsageError, match="--master-nodes"):
+        prepared.wait("node master-0 is Ready")
+
+
+def test_a_shutdown_ends_critical_pods_last(prepared):
+    critical = pod("critical", container=SLOW_TO_END, priorityClassName="system-node-critical")
+    start(prepared, pod("quick"), pod("slow", container=SLOW_TO_END), critical)
+    began = prepared.time()
+    prepared.poweroff("worker-0", way="graceful")
+    assert 10 <= prepared.time() - began < 10.5
+    assert (readiness(prepared)["status"], readiness(prepared)["message"]) == ("False", "node is shutting down")
+    ends = [status(prepared, name)["containerStatuses"][0]["state"] for name in ("quick", "slow")]
+    quick, slow = (meta.parse_time(each["terminated"]["finishedAt"]) for each in ends)
+    assert 5 <= slow - quick <= 8
+    assert meta.condition(prepared.get("Pod", "quick"), "DisruptionTarget")["reason"] == "TerminationByKubelet"
+    assert prepared.why("pod/quick").headline == "quick has succeeded because worker-0 was shut down."
+
+
+def test_a_pod_that_a_reboot_has_ended_stays_ended(prepared):
+    start(prepared, pod("sleeper", container={"command": ["sleep", "1d"]}))
+    prepared.strike({"restart": "worker-0", "way": "graceful"})
+    prepared.sleep(3)
+    found = status(prepared, "sleeper")
+    assert (readiness(prepared)["status"], found["phase"], found["reason"]) == ("True", "Failed", "Terminated")
+
+
+def test_without_a_grace_period_a_shutdown_is_a_power_cut():
+    with Cluster.simulated(masters=1, workers=2) as cluster:
+        start(cluster, pod("web"))
+        assert "without a shutdownGracePeriod" in repr(cluster.poweroff("worker-0", way="graceful"))
+        cluster.sleep(3)
+        assert (readiness(cluster)["status"], status(cluster, "web")["phase"]) == ("Unknown", "Running")
+
+
+@pytest.mark.parametrize("way", ["down", "hang"])
+def test_without_its_runtime_a_node_is_not_ready_by_its_own_word(prepared, way):
+    start(prepared, pod("old"), pod("doomed"))
+    fault = prepared.fault("runtime", "worker-0", way=way)
+    prepared.apply(pod("new"))
+    prepared.delete("Pod", "doomed")
+    prepared.sleep(8)
+    taints = {(taint["key"], taint["effect"]) for taint in views.taints(prepared.get("Node", "worker-0"))}
+    assert (readiness(prepared)["status"], ("node.kubernetes.io/not-ready", "NoExecute") in taints) == ("False", True)
+    assert (views.pod_ready(prepared.get("Pod", "old")), status(prepared, "new")["phase"]) == (True, "Pending")
+    assert prepared.get("Pod", "doomed") is not None
+    assert prepared.why("node/worker-0").headline.endswith("the container runtime of worker-0 had failed.")
+    fault.heal()
+    prepared.wait("pod new is Ready", 5)
+    prepared.wait(lambda: prepared.get("Pod", "doomed") is None and readiness(prepared)["status"] == "True", 5)
+
+
+@pytest.mark.parametrize(("profile", "expected"), [("kubernetes", "Unknown"), ("fast", "True")])
+def test_a_clock_that_is_set_back_costs_the_node_as_in_kubernetes(profile, expected):
+    with Cluster.simulated(masters=1, workers=2, profile=profile) as cluster:
+        grace = cluster.spec.timing.node_monitor_grace
+        cluster.sleep(grace / 4)
+        cluster.fault("clockJump", "worker-0", by="-10m")
+        seen = set()
+        for _ in range(30):
+            cluster.sleep(grace / 20)
+            seen.add(readiness(cluster)["status"])
+        assert seen == {"True", expected}
+
+
+@pytest.mark.parametrize(("profile", "misscheduled"), [("kubernetes", 0), ("fast", 1)])
+def test_a_noschedule_taint_does_not_wake_the_daemonset_controller_as_in_kubernetes(profile, misscheduled):
+    with Cluster.simulated(masters=1, workers=2, profile=profile) as cluster:
+        cluster.apply(daemonset("agent"))
+        cluster.sleep(5)
+        taints = {"spec": {"taints": [{"key": "repair", "effect": "NoSchedule"}]}}
+        cluster.strike({"patch": {"object": "node/worker-0", "patch": taints}})
+        cluster.sleep(2)
+        assert cluster.get("DaemonSet", "agent")["status"].get("numberMisscheduled", 0) == misscheduled
+
+
+def test_adding_a_member_while_another_is_down_warns_that_etcd_refuses_it(capsys):
+    with Cluster.simulated(masters=3, workers=0) as cluster:
+        cluster.add_member()
+        assert capsys.readouterr().err == ""
+        (follower, *_) = cluster.find("followers:store")
+        cluster.kill(follower)
+        cluster.add_member()
+        assert f"etcd would refuse a new member while it cannot reach {follower}" in capsys.readouterr().err
