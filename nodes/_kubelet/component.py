@@ -61,7 +61,7 @@ async def run(host: Host, config: Config) -> None:
         evictions = EvictionManager(context, pods)
         host.links.on_change(context.runtime_health.follow_rules)
         context.runtime_health.follow_rules()
-        await context.runtime_health.wait_usable()  # Kubernetes' kubelet exits at its start until it has a runtime
+        await context.runtime_health.wait_at_start()
         pods.adopt(await _open(host, runtime, pods, evictions))
         host.links.on_change(pods.follow_rules)
         epoch = forked.epoch() if forked else ""

@@ -13,13 +13,14 @@ from contextlib import suppress
 
 from cluster._base.config import Timing
 from cluster._base.units import format_duration
-from cluster._world.decisions.values import Struck, Trigger
+from cluster._world.decisions.values import Decision, Earlier, Struck, Trigger, record
 from cluster._world.faults import RuntimeFault
 from cluster._world.host import Host
 from cluster._world.node_rules import count_hit, node_rules
 from nodes._kubelet.pod_timers import next_tick
 
 _CHECKS_IN_GRACE = 6
+_SUBJECT = "runtime:kubelet"
 _EFFECTS = {"down": "lost its container runtime", "hang": "had its container runtime hang"}
 _ERRORS = {
     "down": "rpc error: code = Unavailable desc = the container runtime refuses connections",
@@ -121,6 +122,17 @@ class RuntimeHealth:
         if on_refusal is not None and self.fault is not None and self.fault.way == "down":
             on_refusal(self.error)
         await self._is_usable.wait()
+
+    async def wait_at_start(self) -> None:
+        """Kubernetes' kubelet exits at its start until it has a runtime, so it does not even renew its Lease."""
+        if self.fault is None:
+            return
+        record(self._host, Decision(_SUBJECT, "kubelet-awaits-runtime", {}, self.causes, waits=True))
+        await self.wait_usable()
+        record(
+            self._host,
+            Decision(_SUBJECT, "kubelet-has-runtime", {}, (Earlier("", _SUBJECT, "kubelet-awaits-runtime"),)),
+        )
 
     async def ask_version(self) -> None:
         """Takes as long as the request for the runtime's version, with which each report of the node begins."""

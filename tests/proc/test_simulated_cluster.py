@@ -128,6 +128,15 @@ def test_an_election_can_be_stepped_and_looked_at_without_moving_it(shell):
     assert "became leader in term 2" in shell.run("logs", "--component", shell.data("status")["leader"])
 
 
+def test_faults_of_one_instant_stay_apart(shell):
+    shell.run("kill", "kubelet-2")
+    shell.run("poweroff", "worker-2", "--for", "1s")
+    shell.run("time", "step", "2s")
+    assert [line.split()[1:3] for line in shell.run("faults").splitlines() if line.startswith("h")] == [
+        ["kill", "kubelet-2"]
+    ]
+
+
 def test_kubectl_does_not_hang_on_a_stopped_cluster(shell):
     looked = kubectl(shell, "get", "pods,nodes")
     assert (looked.stdout.count("Running"), looked.stdout.count("Ready"), now(shell)) == (3, 3, shell.began)

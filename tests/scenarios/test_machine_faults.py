@@ -3,9 +3,14 @@
 tests/fidelity/stories/written.py holds the same faults against real kubelets.
 """
 
+import json
+
 import pytest
 
 from capstan import Cluster, UsageError
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.scenario import reader
 from cluster._kubernetes.api import meta, views
 
 ROLE = "node-role.kubernetes.io/control-plane"
@@ -87,6 +92,7 @@ def test_a_paused_program_is_restarted_and_a_killed_one_stays_down(kubeadm):
     assert not views.pod_ready(mirror(kubeadm, "kube-controller-manager-master-0"))
     steps = kubeadm.why("pod/kube-scheduler-master-0", "kube-system").steps
     assert [step.rule for step in steps if step.rule in ("container-stopped", "heal")] == ["container-stopped"]
+    assert kubeadm.why("scheduler-0").headline == "scheduler-0 has started again because scheduler-0 was paused."
     killed.heal()
     kubeadm.wait(lambda: views.pod_ready(mirror(kubeadm, "kube-controller-manager-master-0")), 5)
 
@@ -143,6 +149,43 @@ def test_without_its_runtime_a_node_is_not_ready_by_its_own_word(prepared, way):
     fault.heal()
     prepared.wait("pod new is Ready", 5)
     prepared.wait(lambda: prepared.get("Pod", "doomed") is None and readiness(prepared)["status"] == "True", 5)
+
+
+def test_a_kubelet_that_starts_without_its_runtime_stays_silent(prepared):
+    prepared.fault("runtime", "worker-0")
+    prepared.strike({"restart": "kubelet-0"})
+    prepared.sleep(4)
+    assert readiness(prepared)["status"] == "Unknown"
+    assert "the container runtime of worker-0 had failed" in prepared.why("node/worker-0").headline
+
+
+SHUTDOWN = {"poweroff": "worker-1", "way": "graceful"}
+
+
+@pytest.mark.parametrize(
+    ("timeline", "outcome"),
+    [
+        ([{**SHUTDOWN, "for": 3}], "ok"),
+        ([{"runtime": "worker-1", "for": 7}], "ok"),
+        ([{"runtime": "worker-1", "for": 2.5}], "unknown"),
+        ([{"cordon": "worker-0, worker-2", "for": 6}, {**SHUTDOWN, "for": 7}], "violated"),
+    ],
+)
+def test_the_check_failover_judges_a_node_that_announces_its_loss(timeline, outcome):
+    shape = {"masters": 1, "workers": 3, "kubelet": PERIODS, "objects": ["deployment-spread.yaml"]}
+    document = {
+        "capstan": 1,
+        "cluster": shape | {"timers": {"default-toleration-seconds": 3}},
+        "settle": 1,
+    }
+    document |= {
+        "steadyState": ["endpoints web = 6"],
+        "timeline": timeline,
+        "checks": [{"failover": {"workload": "web"}}],
+    }
+    scenario = reader.read(json.dumps(document), "failover.yaml", None, CHECKS)
+    finding = evaluate(simulate(scenario, 0), scenario.checks).results[0].finding
+    assert finding.outcome == outcome, finding.summary
 
 
 @pytest.mark.parametrize(("profile", "expected"), [("kubernetes", "Unknown"), ("fast", "True")])

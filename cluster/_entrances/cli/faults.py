@@ -195,7 +195,10 @@ class HostCommand:
         hit = [link for link in links if link.hit]
         if not hit:
             await undo(result)
-            raise UsageError(describe_changes(links) or "no container was running", place=self.action, status=1)
+            is_of_system = running.context.spec.master_nodes and any("kube-system/" in each.text for each in targets)
+            remedy = "a mirror pod has no container, so name its host, such as scheduler-0" if is_of_system else ""
+            problem = describe_changes(links) or "no container was running"
+            raise UsageError(problem, place=self.action, remedy=remedy, status=1)
         ends = {"down": "; it stays down until `restart` or `heal`", "paused": " until `resume` or `heal`"}
         until = "" if "for" in more else ends.get(self._spec.holds, "")
         for link in hit:
@@ -303,8 +306,8 @@ _graceful_option = click.option(
     help="Shut whole machines down in order: their kubelets first end the pods, within their shutdownGracePeriod.",
 )
 _NO_GRACE_PERIOD = (
-    "warning: by default a kubelet ends no pod before a shutdown; start the cluster with "
-    "--kubelet 'shutdownGracePeriod: 30s' to see it do so"
+    "warning: without a shutdownGracePeriod no pod is ended first; a node's kubelet gets one from "
+    "`up --kubelet 'shutdownGracePeriod: 30s'`"
 )
 
 

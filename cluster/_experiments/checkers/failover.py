@@ -21,7 +21,14 @@ from cluster._base.errors import StatusError
 from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, Object
 from cluster._experiments.checkers.fault_windows import Window, struck_by
-from cluster._experiments.checkers.lost_hosts import Loss, leader_timeout, losses_of_leader, lost_nodes, timing_of
+from cluster._experiments.checkers.lost_hosts import (
+    Loss,
+    announced_losses,
+    leader_timeout,
+    losses_of_leader,
+    lost_nodes,
+    timing_of,
+)
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.reach import Reach
@@ -195,20 +202,20 @@ def _excuse(loss: Loss, otherwise: str) -> str:
 
 
 def _check_workload_failover(run: Run, selector: PodSelector, options: Options, report: _FailoverReport) -> None:
-    service = split_namespace(options["service"] or options["workload"])[1]
-    namespace = split_namespace(options["service"])[0] or selector.namespace
     for fault in run.strikes:
+        announced = list(announced_losses(run, fault))
+        for loss, noticed in announced:
+            timeline = _timeline(run, selector, options, loss, is_announced=True)
+            steps = timeline.announced_steps(loss.since, timing_of(run), noticed)
+            if timeline.victims:
+                _check_announced(run, fault, loss, steps, options, report)
         for loss in _longest_losses(run, fault):
             node = loss.name
-            timeline = FailoverTimeline(node, {}, service)
-            timeline.start(list(filter(selector.matches, _pods_at(run, loss.since))))
-            if not timeline.victims:
+            timeline = _timeline(run, selector, options, loss)
+            if not timeline.victims or any(each.name == node for each, _ in announced):
                 continue
             renewals = _renewals(run, node)
             renewed = max((time for time in renewals if time <= loss.since), default=loss.since)
-            for event in observer_events(run, "Node", "Pod", "EndpointSlice"):
-                if event.time > loss.since and _concerns(event, selector, namespace):
-                    timeline.feed(event.kind, event.type, event.object, event.time)
             steps = [_after_takeovers(run, step, renewed, loss) for step in timeline.steps(renewed, timing_of(run))]
             eviction = next(step for step in steps if step.name == "evicted")
             is_due = loss.is_replaceable and loss.until - renewed > eviction.predicted[1]
@@ -222,6 +229,35 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
             report.looked_at += 1
             report.hosts += [node, timeline.new_node, *struck_by([fault])]
             _check_steps(f"{node} ({fault.name} at {fault.since:.1f} s)", steps, options, report)
+
+
+def _timeline(
+    run: Run, selector: PodSelector, options: Options, loss: Loss, *, is_announced: bool = False
+) -> FailoverTimeline:
+    service = split_namespace(options["service"] or options["workload"])[1]
+    namespace = split_namespace(options["service"])[0] or selector.namespace
+    timeline = FailoverTimeline(loss.name, {}, service, is_announced=is_announced)
+    timeline.start(list(filter(selector.matches, _pods_at(run, loss.since))))
+    for event in observer_events(run, "Node", "Pod", "EndpointSlice") if timeline.victims else ():
+        if event.time > loss.since and _concerns(event, selector, namespace):
+            timeline.feed(event.kind, event.type, event.object, event.time)
+    return timeline
+
+
+def _check_announced(
+    run: Run, fault: InjectedFault, loss: Loss, steps: list[FailoverStep], options: Options, report: _FailoverReport
+) -> None:
+    """Judges a shutdown or a failed runtime, whose steps count from the fault."""
+    steps = [_after_takeovers(run, step, loss.since, loss) for step in steps]
+    eviction = next(step for step in steps if step.name == "evicted")
+    has_evicted = eviction.seconds is not None and eviction.seconds <= loss.seconds + timing_of(run).node_monitor_grace
+    if not has_evicted and not (loss.is_replaceable and loss.seconds > eviction.predicted[1]):
+        report.excuses.append(_excuse(loss, "the control plane was away too"))
+        return
+    report.looked_at += 1
+    report.hosts += [loss.name, *struck_by([fault])]
+    during = [step for step in steps if step.name != "tainted" or (step.seconds or math.inf) <= loss.seconds]
+    _check_steps(f"{loss.name} ({fault.name} at {fault.since:.1f} s)", during, options, report, "the fault")
 
 
 def _after_takeovers(run: Run, step: FailoverStep, renewed: float, loss: Loss) -> FailoverStep:
@@ -242,7 +278,9 @@ def _longest_losses(run: Run, fault: InjectedFault) -> Iterable[Loss]:
     return {loss.name: loss for loss in sorted(lost_nodes(run, fault), key=attrgetter("seconds"))}.values()
 
 
-def _check_steps(subject: str, steps: list[FailoverStep], options: Options, report: _FailoverReport) -> None:
+def _check_steps(
+    subject: str, steps: list[FailoverStep], options: Options, report: _FailoverReport, origin: str = "the last renewal"
+) -> None:
     """With a bound only the last step counts: the endpoint of the new pod, or without a Service the running pod."""
     within = options["within"]
     has_service = any(s.name.startswith("endpoint") and s.seconds is not None for s in steps)
@@ -263,7 +301,7 @@ def _check_steps(subject: str, steps: list[FailoverStep], options: Options, repo
         else:
             expected = f"{earliest:.1f} to {latest:.1f} s"
             wrong = not earliest - 0.5 <= step.seconds <= latest
-        report.add(f"{head} {step.seconds:.3f} s after the last renewal (expected: {expected}): {step.what}", wrong)
+        report.add(f"{head} {step.seconds:.3f} s after {origin} (expected: {expected}): {step.what}", wrong)
 
 
 def _selector(run: Run, workload: str) -> PodSelector | None:
@@ -322,7 +360,7 @@ CHECKS: Mapping[str, Check] = {
             "service": Option("text", "the Service whose endpoints count; empty: the one named like the workload", ""),
             "within": Option(
                 "duration",
-                "the most time since the fault (pods: since the last renewal of the node's Lease); empty: no limit for "
+                "the most time since the fault (a silent node: since its last renewal); empty: no limit for "
                 "leaders, the prediction from the timers for pods, which a new leading controller manager starts anew",
             ),
         },

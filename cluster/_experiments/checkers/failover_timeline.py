@@ -9,10 +9,11 @@ from typing import Any
 
 from cluster._base.config import Timing
 from cluster._kubernetes.api.meta import condition, deleting, labels_of, name_of, parse_time, uid_of
-from cluster._kubernetes.api.views import pod_node, pod_ready
+from cluster._kubernetes.api.views import pod_node, pod_ready, pod_terminal
 
 Object = Mapping[str, Any]
 
+_SLACK = 1.5
 STEPS = (
     "detected",
     "endpoint removed",
@@ -47,7 +48,7 @@ def predict_steps(timing: Timing) -> dict[str, tuple[float, float]]:
     The node lifecycle controller sees the last renewal at most one monitor period late, and notices the silence in its
     first pass after the grace period; eviction waits for tolerationSeconds; the other steps take at most `slack` each,
     unless the start of a pod alone takes longer."""
-    slack = 1.5
+    slack = _SLACK
     detected = timing.node_monitor_grace
     passes = math.ceil(round(detected / timing.node_monitor_period, 6))
     latest_detected = (passes + 1) * timing.node_monitor_period + slack
@@ -64,6 +65,21 @@ def predict_steps(timing: Timing) -> dict[str, tuple[float, float]]:
         "running": (evicted, latest_evicted + slack + starting),
         "endpoint added": (evicted, latest_evicted + slack + starting),
     }
+
+
+def predict_announced_steps(timing: Timing, noticed: float, evicted: float | None) -> dict[str, tuple[float, float]]:
+    """Like `predict_steps`, for a node that declares itself not ready at most `noticed` seconds after its fault.
+
+    Its kubelet may end the pods at once, so no step has an earliest time. Later steps count from the eviction."""
+    silent = predict_steps(timing)
+    latest_detected = noticed + 2 * timing.node_status_update + _SLACK
+    latest_tainted = latest_detected + timing.node_monitor_period + _SLACK
+    latest_evicted = latest_tainted + timing.default_toleration + _SLACK
+    shift = (latest_evicted if evicted is None else evicted) + _SLACK - silent["evicted"][1]
+    latest = {name: times[1] + shift for name, times in silent.items()}
+    latest |= {"detected": latest_detected, "tainted": latest_tainted, "evicted": latest_evicted}
+    latest["endpoint removed"] = latest["recreated"]
+    return {name: (0.0, seconds) for name, seconds in latest.items()}
 
 
 @dataclass(slots=True)
@@ -86,6 +102,8 @@ class FailoverTimeline:
     """uids of victims that were deleted before the node's loss was detected, by a rollout for example."""
     new_node: str = ""
     """The node to which the first replacement was bound."""
+    is_announced: bool = False
+    """Whether the node's own word counts as its loss, and a pod that its kubelet has ended as evicted."""
 
     def start(self, pods: Sequence[Object]) -> None:
         """`pods`: all of the workload before the fault."""
@@ -111,8 +129,9 @@ class FailoverTimeline:
 
     def _node(self, node: Object, now: float) -> None:
         ready = condition(node, "Ready")
-        if ready and ready.get("status") == "Unknown":
-            self._mark("detected", now, f"{self.node} Ready=Unknown")
+        status = ready.get("status") if ready else None
+        if status == "Unknown" or (self.is_announced and status == "False"):
+            self._mark("detected", now, f"{self.node} Ready={status}")
         for taint in node.get("spec", {}).get("taints") or []:
             if taint.get("effect") == "NoExecute":
                 self._mark("tainted", now, f"{taint['key']}:NoExecute")
@@ -120,7 +139,9 @@ class FailoverTimeline:
     def _pod(self, type: str, pod: Object, now: float) -> None:
         uid = uid_of(pod)
         if uid in self.victims:
-            if (deleting(pod) or type == "DELETED") and uid not in self._deleted_early:
+            if self.is_announced and pod_terminal(pod) and uid not in self._deleted_early:
+                self._mark("evicted", now, f"{name_of(pod)}, by its kubelet")
+            elif (deleting(pod) or type == "DELETED") and uid not in self._deleted_early:
                 if "detected" in self.seen:
                     self._mark("evicted", now, name_of(pod))
                 else:
@@ -159,6 +180,12 @@ class FailoverTimeline:
             time, what = self.seen.get(name, (None, ""))
             result.append(FailoverStep(name, None if time is None else time - renewed, predicted[name], what))
         return result
+
+    def announced_steps(self, since: float, timing: Timing, noticed: float) -> list[FailoverStep]:
+        """`since` is the time of the fault. See `predict_announced_steps` for `noticed`."""
+        steps = self.steps(since, timing)
+        predicted = predict_announced_steps(timing, noticed, steps[STEPS.index("evicted")].seconds)
+        return [replace(step, predicted=predicted[step.name]) for step in steps]
 
 
 def last_renewal(lease: Object) -> float:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields
 from itertools import pairwise
+from typing import Any
 
 from cluster._base.config import Timing
 from cluster._experiments.checkers.failover_timeline import predict_steps
@@ -14,7 +15,7 @@ from cluster._experiments.checkers.object_checks import observer_events
 from cluster._experiments.checkers.reach import Reach, hosts_of
 from cluster._experiments.history.effects import NOT_RUNNING
 from cluster._experiments.history.run import InjectedFault, Run
-from cluster._kubernetes.api.meta import key_of
+from cluster._kubernetes.api.meta import condition, key_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,6 +121,22 @@ def lost_nodes(run: Run, fault: InjectedFault) -> Iterator[Loss]:
         for kubelet in kubelets if serving else ():
             if not _reaches_api(reach, kubelet, serving):
                 yield Loss(machine_of(run, kubelet), *window, _can_evict(run, fault, window))
+
+
+def announced_losses(run: Run, fault: InjectedFault) -> Iterator[tuple[Loss, float]]:
+    """Yields each node that has declared itself not ready for this fault, and how long it may take to notice that."""
+    timing, window = timing_of(run), (fault.since, run.meta.seconds if fault.until is None else fault.until)
+    for effect in fault.effects_of("shut down", "runtime failed"):
+        noticed = 0.0 if effect.kind == "shut down" else timing.runtime_grace + timing.runtime_request_timeout
+        nodes = {run.meta.machines.get(name, name) for name in effect.targets}
+        events = (each for each in observer_events(run, "Node") if window[0] <= each.time <= window[1])
+        unready = {key_of(each.object) for each in events if _readiness(each.object) == "False"}
+        for node in sorted(nodes & unready):
+            yield Loss(node, *window, _can_evict(run, fault, window)), noticed
+
+
+def _readiness(node: Mapping[str, Any]) -> str:
+    return str((condition(node, "Ready") or {}).get("status"))
 
 
 def _can_evict(run: Run, fault: InjectedFault, loss: Window) -> bool:

@@ -52,9 +52,12 @@ class NamedFaults:
         self._world = world
 
     async def carry_out(self, action: ActionContext, act: Act) -> ActionResult:
-        if not _gets_name(action.step) or not await keeps_list(self._world):
+        answer = await self._world.call("ping") if _gets_name(action.step) else {}
+        if not answer.get("holds"):  # see `keeps_list`
             return await act()
         key = f"{self._world.time():.6f}-{next(_numbers)}"  # the time tells the faults of two programs apart
+        if "begun" in answer:  # but a simulated cluster's time may stand still
+            key += f"-{answer['begun']}"
         return await self._carry_out_as({"key": key, "type": action.step.action}, action, act)
 
     async def _carry_out_as(self, name: Name, action: ActionContext, act: Act) -> ActionResult:

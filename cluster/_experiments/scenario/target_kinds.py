@@ -118,7 +118,9 @@ def refusals(step: Step, *, master_nodes: bool = False) -> Iterator[Refusal]:
     if master_nodes and step.action in (*ON_NODES, "stress"):
         terms = [term for term in terms if kind_of(term) != "master"]
     if _reboots_a_part(step, terms):
-        yield Refusal(f"way: {GRACEFUL} is for whole machines", Advice(without=("way",)))
+        yield Refusal(
+            f"only a whole machine can have a {GRACEFUL} reboot", Advice("such as", fields={name: "worker-0"})
+        )
     elif step.action in ONLY_ON_PODS:
         if not all(map(is_pod, terms)):
             yield Refusal("this action is for pods", Advice("name pods, such as", fields={name: _EXAMPLE_POD}))

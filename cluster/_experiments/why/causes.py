@@ -380,8 +380,9 @@ class Causes:
         if program is None or downtime.event not in ("crash", "exited"):
             return None
         pod = f"Pod/kube-system/{program}-{processes.machines.get(host)}"
-        last = self.indexes.decisions.last(pod, downtime.since, "container-stopped", "container-restarted")
-        return last if last and last.decision.rule == "container-stopped" else None
+        stop = self.indexes.decisions.last(pod, downtime.since, "container-stopped")
+        earlier = processes.last_end(host, math.nextafter(downtime.since, -math.inf))
+        return stop if stop and (earlier is None or earlier.since < stop.time) else None
 
     def blocked(self, host: str, at: float) -> list[Link]:
         """Returns what keeps the host from acting at that time."""

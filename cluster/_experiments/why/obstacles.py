@@ -185,7 +185,7 @@ class Obstacles:
         return _fewest(span, [self._lesser_hits(host, host, Silence(host, "*", timeout), span)])
 
     def waits(self, host: str, span: Span) -> Iterator[Obstacle]:
-        for subject in (STORE, "readiness:apiserver", CAPACITY):
+        for subject in (STORE, "readiness:apiserver", "runtime:kubelet", CAPACITY):
             for wait in self._decisions.waits_of(host, subject, *span):
                 yield Obstacle(Span(wait.since, self._decisions.end_of(wait)), wait)
 

@@ -141,6 +141,8 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "node-shutdown": "learned that {name} was about to shut down, and began to end its pods",
     "pod-shut-down": "ended {name}, which has the priority {priority}, with a grace period of {grace:g} s",
     "pod-awaits-runtime": "can neither start nor stop the containers of {name} without its container runtime",
+    "kubelet-awaits-runtime": "cannot start without its container runtime",
+    "kubelet-has-runtime": "reached its container runtime",
     "mirror-created": "created {name} as the mirror pod of {host}",
     "mirror-updated": "wrote that into the mirror pod {name}",
     "threshold-met": _threshold_met,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from typing import Literal
@@ -86,7 +85,8 @@ class FaultsInForce:
 
     def __init__(self) -> None:
         self._faults: dict[str, HeldFault] = {}
-        self._numbers = itertools.count(1)
+        self.begun = 0
+        """The number of faults so far, with those that have ended."""
 
     def __iter__(self) -> Iterator[HeldFault]:
         return iter(list(self._faults.values()))
@@ -95,7 +95,8 @@ class FaultsInForce:
         return self._faults.get(key)
 
     def add(self, key: str, type: str, owner: Owner | None, now: float) -> HeldFault:
-        fault = self._faults[key] = HeldFault(f"h{next(self._numbers)}", key, type, now, owner)
+        self.begun += 1
+        fault = self._faults[key] = HeldFault(f"h{self.begun}", key, type, now, owner)
         return fault
 
     def fault_of(self, sender: Sender, type: str, target: str, now: float) -> HeldFault:

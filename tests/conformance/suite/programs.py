@@ -31,13 +31,15 @@ EDITS = (
     ("framework/exec_util.go", r'err = execute\("POST".*', EXEC_BY_KUBECTL),
     # Since release 1.24 a service account gets no Secret, so the framework waits only for the account.
     ("framework/util.go", r"return len\(t\.Secrets\) > 0, nil", "return t != nil, nil"),
+    # kubectl 1.37 no longer prints this field, which no kubelet sets any more.
+    ("kubectl/kubectl.go", r'\t+\{"Kube-Proxy Version:"\},\n', ""),
     # The package lacks the generated copy of the manifests. They are read from --repo-root instead.
     ("e2e_test.go", r'.*/e2e/generated"\n|.*BindataFileSource\{[^}]*\}\)\n', ""),
     # These have no conformance tests, and would double the time of the build.
     ("e2e_test.go", r'\t_ ".*/e2e/(autoscaling|cloud|lifecycle.*|storage/external|ui|windows)"\n', ""),
     ("e2e.go", r'\t_ ".*/framework/providers/.*"\n', ""),
 )
-"""Each is a file below test/e2e, a pattern and its replacement. None changes the body of a test."""
+"""Each is a file below test/e2e, a pattern and its replacement. Only one changes the body of a test."""
 KEPT = {"storage": ("subpath.go", "empty_dir_wrapper.go"), "instrumentation": ("events.go",)}
 """In these packages no other file has a conformance test."""
 

@@ -100,7 +100,7 @@ class ControlServer:
         """Simulated seconds that take about a millisecond."""
         self.is_over = False
         self._operations: Mapping[str, Callable[[Connection, Message], Any]] = {
-            "ping": lambda connection, message: {**self.state(), **ABILITIES},
+            "ping": self._ping,
             "status": self._status,
             "time": self._time,
             "follow": self._follow,
@@ -215,6 +215,9 @@ class ControlServer:
         for waiting, after in list(self._event_waits.items()):
             if self.simulation.events and self.simulation.events[-1]["n"] > after:
                 self._answer_events(waiting)
+
+    def _ping(self, connection: Connection, message: Message) -> Message:
+        return {**self.state(), **ABILITIES, "begun": self.simulation.world.held.record.begun}
 
     def _status(self, connection: Connection, message: Message) -> Message:
         self._timeline.flush()
