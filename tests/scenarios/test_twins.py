@@ -10,10 +10,10 @@ from tests.scenarios.twins import ABOUT_CONNECTIONS, WAYS, for_the_sim, objectio
 pytestmark = pytest.mark.slow
 
 ANY_LENGTH = (
-    *("lost-unsynced-writes", "members-come-and-go", "quota-full", "workers-join-and-leave"),
+    *("lost-unsynced-writes", "members-come-and-go", "quota-full", "workers-join-and-leave", "node-shut-down"),
     *("agents-list-at-once", "agents-list-at-once-mended", "raftos-without-commit-inherited", "raftos-without-syncs"),
 )
-"""About a crash or a change of members, which has happened however soon it is undone."""
+"""About a crash, a shutdown or a change of members, which has happened however soon it is undone."""
 FIRST_HITS = (
     *("crash-between-writes", "duplicate-bind", "full-disk", "job-counted-once", "lying-disks", "torn-write"),
     "raftos-without-keep-entries",

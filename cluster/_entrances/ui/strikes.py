@@ -245,6 +245,6 @@ def _hits(rules: Sequence[Mapping[str, Any]]) -> str:
     if rules[0]["type"] in CONTAINER_RULES:
         return f"hits in containers: {sum(r['hit'] for r in rules):,}"
     if rules[0]["type"] in NODE_RULES:
-        return ""
+        return f"kubelets that have noticed: {sum(r['hit'] for r in rules):,}"
     what = "messages" if _rule(rules[0]).LINK_EFFECT else "operations"
     return f"{sum(r['hit'] for r in rules):,} {what} hit, {sum(r['passed'] for r in rules):,} let through"

@@ -71,7 +71,8 @@ class SharedCustody(NamedFaults):
 
     async def _clear_up(self, name: Name, action: ActionContext, result: ActionResult) -> None:
         id, left = self._announced.get(name["key"]), action.half_done
-        if id and left and left.undo:
+        has_failed = result.undo is None  # otherwise the action was done, and only its listing was interrupted
+        if has_failed and id and left and left.undo:
             # The injector has tried in vain to undo it. It stays listed, for `heal` or the end of this process.
             left.id, left.undo = id, self._undo_once(name, left.undo)
             self._attend(name, left)

@@ -176,8 +176,26 @@ def test_the_sentences_of_a_node_that_runs_out(rule):
     assert fnmatch.fnmatch(sentence(Decision("Pod/default/web", rule, facts)), UNDER_PRESSURE[rule])
 
 
+OF_MACHINES = {
+    "node-not-ready": "declared web not ready: container runtime is down",
+    "node-shutdown": "learned that web was about to shut down, and began to end its pods",
+    "pod-shut-down": "ended web, which has the priority 0, with a grace period of 4 s",
+    "pod-awaits-runtime": "can neither start nor stop the containers of web without its container runtime",
+    "kubelet-awaits-runtime": "cannot start without its container runtime",
+    "kubelet-has-runtime": "reached its container runtime",
+    "mirror-created": "created web as the mirror pod of store-0",
+    "mirror-updated": "wrote that into the mirror pod web",
+}
+
+
+@pytest.mark.parametrize("rule", OF_MACHINES)
+def test_the_sentences_of_a_machine_that_fails(rule):
+    facts = {"message": "container runtime is down", "priority": 0, "grace": 4.0, "host": "store-0"}
+    assert sentence(Decision("Pod/default/web", rule, facts)) == OF_MACHINES[rule]
+
+
 def test_every_rule_has_its_sentence(decisions):
-    assert {*SAID, *OUTSIDE_THE_RUN, *UNDER_PRESSURE, *SHORT_OF_CPU} == pod_words.SENTENCES.keys()
+    assert {*SAID, *OUTSIDE_THE_RUN, *UNDER_PRESSURE, *SHORT_OF_CPU, *OF_MACHINES} == pod_words.SENTENCES.keys()
     for rule, pattern in SAID.items():
         said = [sentence(decision) for decision in decisions if decision.rule == rule]
         assert fnmatch.filter(said, pattern), said
