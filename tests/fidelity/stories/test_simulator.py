@@ -24,6 +24,7 @@ def test_the_written_faults_meet_the_bars():
     assert section.report("sim", results_of(WRITTEN))
 
 
-@pytest.mark.parametrize("kept", [pytest.param(1, marks=pytest.mark.soak), pytest.param(2, marks=pytest.mark.slow)])
+@pytest.mark.soak
+@pytest.mark.parametrize("kept", [1, 2])
 def test_the_drawn_faults_meet_the_bars(kept):
     assert section.report("sim", results_of(draw(kept, 20), kept))
