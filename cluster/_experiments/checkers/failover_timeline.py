@@ -182,7 +182,7 @@ class FailoverTimeline:
         return result
 
     def announced_steps(self, since: float, timing: Timing, noticed: float) -> list[FailoverStep]:
-        """`since` is the time of the fault. See `predict_announced_steps` for `noticed`."""
+        """Returns the steps, counted from the fault at `since`. `predict_announced_steps` explains `noticed`."""
         steps = self.steps(since, timing)
         predicted = predict_announced_steps(timing, noticed, steps[STEPS.index("evicted")].seconds)
         return [replace(step, predicted=predicted[step.name]) for step in steps]
