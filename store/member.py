@@ -75,12 +75,13 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     rpc = Rpc(host, keepalive=config.keepalive)
     receive: Receiver = member.receive
     if config.retransmit:
-        receive = Connections(host, config.members, config.retransmit, receive).receive
+        member.connections = Connections(host, config.members, config.retransmit, receive)
+        receive = member.connections.receive
     for kind in codec.RAFT_KINDS:
         rpc.serve_cast(kind, receive)
     KVService(config, member, Switches(host, config, member, member.node)).register(rpc)
     watches.register(rpc)
-    AdminService(host, config, member, member.node, storage).register(rpc)
+    AdminService(host, config, member, member.node, storage, member.connections).register(rpc)
     with halt_on_disk_error(host, "disk-failed"):
         await member.work()
 
@@ -111,6 +112,7 @@ class Member:
     ) -> None:
         self.host = host
         self._bus = host.bus
+        self.connections: Connections | None = None
         self.config = config
         self.machine = machine
         self._storage = storage
@@ -485,7 +487,8 @@ class Member:
             if type(message) is InstallSnapshot:
                 message.data = self._storage.snapshots.chunk(message.meta, message.offset, message.size)
             kind, body = codec.message_body(message)
-            self._bus.send(message.dst, kind, body)
+            if self.connections is None or self.connections.admit(message.dst, kind):
+                self._bus.send(message.dst, kind, body)
 
     # ── durability ───────────────────────────────────────────────────────────────────────────────────────────
 

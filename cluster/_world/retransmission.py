@@ -1,8 +1,11 @@
-"""Lets the messages of a peer arrive only when they would on a long-lived TCP connection, as between etcd's members.
+"""Lets messages pass between peers only when they would on a long-lived TCP connection, as between etcd's members.
 
 A cut of either direction stalls the connection, because nothing is acknowledged any more. TCP then doubles its wait
 after each retransmission, and the connection goes on only with the first one after the cut. Raft repeats what it
 needs, so the messages of a stall are dropped instead of queued.
+
+Each direction has a connection of its own. A sender that fills its socket's buffer gives that connection up, and dials
+anew for each message. So a member can hear its leader's heartbeats long before its own answers get through.
 """
 
 from __future__ import annotations
@@ -15,10 +18,14 @@ from cluster._world.hindrances import Hindrances
 from cluster._world.host import Address, Envelope, Host, Receiver
 
 AWAITS_RETRANSMISSION = "awaits-retransmission"
-"""The event of the journal at the end of a cut, with the `seconds` that the stall still lasts."""
-RETRANSMISSIONS = 10
-"""So many retransmissions take 104 s on Linux. By then etcd has filled the socket's buffer and given up the
-connection, and it dials anew for each message."""
+"""The event of the journal at the end of a cut, with the `seconds` that the stall still lasts at most."""
+RETRANSMISSIONS = 11
+"""So many retransmissions take 209 s on Linux. A connection that is stalled for longer is taken as given up."""
+BUFFERED_MESSAGES = 330
+"""A socket's buffer holds about 600 of etcd's heartbeats. Under Kubernetes as many again confirm the reads of its
+programs, most of which ours do not make. This number fills it in the 30 s that the kept real runs show."""
+WRITE_TIMEOUT = 5.0
+"""etcd waits so many seconds for room in a full buffer (rafthttp's ConnWriteTimeout)."""
 
 
 def stall_length(cut: float, first_wait: float) -> float:
@@ -31,54 +38,89 @@ def stall_length(cut: float, first_wait: float) -> float:
 
 @dataclass(slots=True)
 class _Connection:
+    """The connection on which this host sends to one peer."""
+
     boot: int = 0
     """The peer's boot, or 0 until its first message."""
-    stalled_since: float = -inf
-    stalled_until: float = -inf
-    """It is infinite while the cut lasts."""
+    is_cut: bool = False
     rule: str = ""
     """The id of the latest cut."""
+    stalled_since: float = -inf
+    retransmitted_at: float = -inf
+    """When the first retransmission after the latest cut comes."""
+    given_up_at: float = -inf
+    buffered: int = 0
+
+    @property
+    def stalled_until(self) -> float:
+        return min(self.retransmitted_at, self.given_up_at)
+
+    def cut(self, rule: str, now: float) -> None:
+        if not self.is_cut and now >= self.stalled_until:
+            self.stalled_since, self.given_up_at, self.buffered = now, inf, 0
+        self.is_cut, self.rule, self.retransmitted_at = True, rule, inf
+
+    def heal(self, first_wait: float, now: float) -> None:
+        self.is_cut = False
+        self.retransmitted_at = self.stalled_since + stall_length(now - self.stalled_since, first_wait)
+
+    def buffer(self, now: float) -> None:
+        self.buffered += 1
+        if self.buffered == BUFFERED_MESSAGES:
+            self.given_up_at = now + WRITE_TIMEOUT
 
 
 class Connections:
-    """Stands before `receiver`. A peer that has restarted has a new connection.
+    """Stands before `receiver`, and decides which messages are sent. A peer that has restarted has a new connection.
 
     Those of `peers` exist from the start, since two followers are connected although they have nothing to say."""
 
     def __init__(self, host: Host, peers: Iterable[Address], first_wait: float, receiver: Receiver) -> None:
         self._host = host
+        self._now = host.clock.monotonic
         self._first_wait = first_wait
         self._receiver = receiver
-        self._hindrances = Hindrances(host.note, host.clock.monotonic)
-        self._connections = {peer: _Connection() for peer in peers if not host.cut_from(peer)}
+        self._hindrances = Hindrances(host.note, self._now)
+        self._connections = {peer: self._dial(peer) for peer in peers}
         host.links.on_change(self._follow_cuts)
 
     def receive(self, envelope: Envelope) -> None:
         connection = self._connections.get(envelope.src)
         if connection is None or 0 < connection.boot < envelope.boot:
-            if rule := self._host.cut_from(envelope.src):  # a handshake needs both directions
-                self._note_stall(rule, envelope)
-                return
-            connection = self._connections[envelope.src] = _Connection()
+            connection = self._connections[envelope.src] = self._dial(envelope.src)
         connection.boot = max(connection.boot, envelope.boot)
-        if self._host.clock.monotonic() >= connection.stalled_until:
-            self._receiver(envelope)
+        if connection.is_cut:
+            self._hindrances.add(connection.rule, "stalled", envelope.src, self._host.name, envelope.kind)
         else:
-            self._note_stall(connection.rule, envelope)
+            self._receiver(envelope)
 
-    def _note_stall(self, rule: str, envelope: Envelope) -> None:
-        self._hindrances.add(rule, "stalled", envelope.src, self._host.name, envelope.kind)
+    def admit(self, peer: Address, kind: str) -> bool:
+        """Counts a message to `peer`, and returns whether it is to be sent."""
+        connection, now = self._connections.get(peer), self._now()
+        if connection is None or now >= connection.stalled_until:
+            return True
+        connection.buffer(now)
+        if connection.is_cut:
+            return True  # the cut's rule counts it as a hit, or else the peer drops it
+        self._hindrances.add(connection.rule, "stalled", self._host.name, peer, kind)
+        return False
+
+    def awaits_retransmission(self, peer: Address) -> bool:
+        """Returns whether a cut has ended, and the messages to `peer` still do not get through."""
+        connection = self._connections.get(peer)
+        return connection is not None and not connection.is_cut and self._now() < connection.stalled_until
+
+    def _dial(self, peer: Address) -> _Connection:
+        """A handshake needs both directions, and succeeds as soon as they are open."""
+        rule = self._host.cut_from(peer)
+        return _Connection(is_cut=bool(rule), rule=rule, stalled_since=self._now())
 
     def _follow_cuts(self) -> None:
-        now = self._host.clock.monotonic()
+        now = self._now()
         for peer, connection in self._connections.items():
             if rule := self._host.cut_from(peer):
-                connection.rule = rule
-                if now >= connection.stalled_until:
-                    connection.stalled_since = now
-                connection.stalled_until = inf
-            elif connection.stalled_until == inf:
-                since = connection.stalled_since
-                connection.stalled_until = since + stall_length(now - since, self._first_wait)
-                wait = round(connection.stalled_until - now, 3)
-                self._host.note(AWAITS_RETRANSMISSION, {"peer": peer, "seconds": wait})
+                connection.cut(rule, now)
+            elif connection.is_cut:
+                connection.heal(self._first_wait, now)
+                if (wait := connection.stalled_until - now) > 0:
+                    self._host.note(AWAITS_RETRANSMISSION, {"peer": peer, "seconds": round(wait, 3)})

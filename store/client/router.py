@@ -65,6 +65,8 @@ class MemberStatus(NamedTuple):
     snapshot_bytes: int = 0
     wal_bytes: int = 0
     wal_segments: int = 0
+    awaits_retransmission: bool = False
+    """Whether its own connection to the leader is still stalled after a cut."""
 
 
 class Router:

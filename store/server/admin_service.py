@@ -27,6 +27,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._world.host import Host
+from cluster._world.retransmission import Connections
 from cluster._world.rpc import Request, Responder, Rpc
 from store.backup import BackupHead, write_backup
 from store.config import Config
@@ -58,7 +59,16 @@ _READ = ArraySchema("store.backup.read", id=int, page=int)
 class AdminService:
     """Changes the members through the raft node, and then has the member look at it."""
 
-    def __init__(self, host: Host, config: Config, member: RaftMember, node: Node, storage: Storage) -> None:
+    def __init__(
+        self,
+        host: Host,
+        config: Config,
+        member: RaftMember,
+        node: Node,
+        storage: Storage,
+        connections: Connections | None = None,
+    ) -> None:
+        self._connections = connections
         self._host = host
         self._config = config
         self._member = member
@@ -101,6 +111,8 @@ class AdminService:
     def status(self, request: Request, answer: Responder) -> None:
         machine, storage = self._member.machine, self._storage
         status, space, snapshot = self._node.status(), machine.space, storage.snapshots.newest
+        # Digests cover the sizes of messages, so a store without the option `retransmit` leaves this field out.
+        stall = [] if self._connections is None else [self._connections.awaits_retransmission(status.leader)]
         answer.ok(
             (
                 status.id,
@@ -122,6 +134,7 @@ class AdminService:
                 storage.snapshots.size(snapshot) if snapshot is not None else 0,
                 storage.log.total,
                 storage.log.count,
+                *stall,
             )
         )
 

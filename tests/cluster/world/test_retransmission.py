@@ -11,18 +11,22 @@ from cluster._world.sim import SimWorld
 CUT = Partition(src=("left",), dst=("right",))
 
 
-def silence(faults, first_message=0):
-    """Returns for how long the receiver hears nothing of a peer that sends ten times a second."""
+def silence(faults, first_message=0, period=0.7):
+    """Returns for how long the receiver hears nothing of a peer that sends every `period` seconds."""
     heard = []
 
     async def send(host):
+        connections = Connections(host, ["receiver"], 0.204, lambda envelope: None)
+        host.bus.listen(connections.receive)
         await asyncio.sleep(first_message)
         while True:
-            host.bus.send("receiver", "beat", None)
-            await asyncio.sleep(0.1)
+            if connections.admit("receiver", "beat"):
+                host.bus.send("receiver", "beat", None)
+            await asyncio.sleep(period)
 
     async def receive(host):
         host.bus.listen(Connections(host, ["sender"], 0.204, lambda envelope: heard.append(world.time())).receive)
+        host.bus.send("sender", "hello", None)
         await asyncio.Event().wait()
 
     async def scenario():
@@ -31,14 +35,14 @@ def silence(faults, first_message=0):
         await asyncio.sleep(1.05)
         heard.clear()
         await faults(world)
-        await asyncio.sleep(140)
+        await asyncio.sleep(240)
 
     with SimWorld(0) as world:
         world.run(scenario())
-    return round(heard[0] - 1.05)
+    return pytest.approx(heard[0] - 1.05 - period / 2, abs=0.5 + period / 2)
 
 
-@pytest.mark.parametrize(("cut", "stall"), [(4, 7), (16, 26), (28, 52), (65, 104), (130, 130)])
+@pytest.mark.parametrize(("cut", "stall"), [(4, 7), (16, 26), (28, 52), (65, 104), (130, 209), (220, 220)])
 def test_a_connection_goes_on_at_the_first_retransmission_after_the_cut(cut, stall):
     assert silence(lambda world: world.fault(CUT, duration=cut)) == stall
 
@@ -66,10 +70,16 @@ def test_a_second_cut_over_the_retransmission_prolongs_the_stall():
     assert silence(faults) == 104
 
 
-def test_a_restarted_peer_has_a_new_connection():
+@pytest.mark.parametrize(("cut", "stall"), [(16, 26), (28, 38), (55, 55)])
+def test_a_sender_of_heartbeats_fills_its_buffer_and_dials_anew(cut, stall):
+    assert silence(lambda world: world.fault(CUT, duration=cut), period=0.1) == stall
+
+
+@pytest.mark.parametrize("restarted", ["sender", "receiver"])
+def test_a_restarted_peer_has_a_new_connection(restarted):
     async def faults(world):
         await world.fault(CUT, duration=28)
         await asyncio.sleep(30)
-        await world.restart("sender")
+        await world.restart(restarted)
 
     assert silence(faults) == 30

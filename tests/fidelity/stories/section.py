@@ -15,7 +15,7 @@ from tests.fidelity.stories.on_capstan import in_the_simulator, on_processes
 from tests.fidelity.stories.on_kubernetes import on_kubernetes
 from tests.fidelity.stories.written import WRITTEN
 
-BAR = 0.95
+BAR = 0.96
 WORLDS = {"sim": in_the_simulator, "containers": on_processes}
 _MEASURED = Path(__file__).parents[1] / "measured"
 

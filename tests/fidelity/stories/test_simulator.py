@@ -24,6 +24,14 @@ def test_the_written_faults_meet_the_bars():
     assert section.report("sim", results_of(WRITTEN))
 
 
+@pytest.mark.slow
+def test_a_write_fails_as_on_kubernetes_while_its_member_only_hears_the_leader():
+    story = draw(7, 6)[5]
+    kept = section.load(section.file_of(RELEASE, 7))[story.name]
+    result = section.judged(story.name, recording_of(in_the_simulator(story)), kept)
+    assert [each.difference for each in result.observations if each.change.value in ("500", "504")] == [""]
+
+
 @pytest.mark.soak
 @pytest.mark.parametrize("kept", [1, 2])
 def test_the_drawn_faults_meet_the_bars(kept):

@@ -3,6 +3,7 @@
     a read                             504 after `store_read_timeout`
     a write that cannot be proposed    504 after `store_write_timeout`; the member is unreachable, or knows no leader
     a write that was proposed          500 after `store_proposal_timeout`, when the member gives up
+    a write that cannot reach a leader 500 at a multiple of that timeout, since etcd's client has tried it so often
 
 A request whose own time is shorter ends then, with 504. etcd's client repeats the first two, so they succeed if the
 store returns in time.
@@ -12,7 +13,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from math import inf
+from math import floor, inf
 from typing import TypeVar
 
 from cluster._base.config import Timing
@@ -55,7 +56,7 @@ class StoreConnection:
     async def read(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
         timeout = min(timeout, self.timing.store_read_timeout)
         try:
-            answer = await request(timeout=await self._wait_for_leader(timeout))
+            answer = await request(timeout=await self._wait_for_member(MemberState.HAS_LEADER, timeout))
         except StatusError as error:
             if not _is_outage(error):
                 raise
@@ -69,7 +70,13 @@ class StoreConnection:
         reason, end = "Timeout", -inf
         depositions = self._depositions()
         try:
-            timeout = await self._wait_for_leader(timeout)
+            began, deadline = _now(), _now() + timeout
+            timeout = await self._wait_for_member(MemberState.HEARS_LEADER, timeout)
+            if self.monitor is not None and self.monitor.state is MemberState.HEARS_LEADER:
+                given_up_at = self._end_of_attempt(began)
+                if given_up_at < deadline:
+                    reason, timeout = "InternalError", given_up_at - _now()
+                timeout = await self._wait_for_member(MemberState.HAS_LEADER, timeout)
             # Without a required member it is not known whether the write is proposed, or still waits for a leader.
             if timeout > self.timing.store_proposal_timeout and self._has_required_member():
                 reason, timeout = "InternalError", self.timing.store_proposal_timeout
@@ -103,16 +110,23 @@ class StoreConnection:
     def _has_required_member(self) -> bool:
         return self.monitor is not None and bool(self.monitor.required)
 
-    async def _wait_for_leader(self, timeout: float) -> float:
-        """Returns what is left of `timeout` once the required member has a leader. Raises ServiceUnavailable."""
+    def _end_of_attempt(self, began: float) -> float:
+        """Returns when the member gives up the present attempt of a write that has waited for it since `began`."""
+        attempt = self.timing.store_proposal_timeout
+        return began + attempt * (floor((_now() - began) / attempt) + 1)
+
+    async def _wait_for_member(self, state: MemberState, timeout: float) -> float:
+        """Returns what is left of `timeout` once the required member has reached `state`. Raises ServiceUnavailable."""
         monitor = self.monitor
-        if monitor is None or monitor.is_at_least(MemberState.HAS_LEADER):
+        if monitor is None or monitor.is_at_least(state):
             return timeout
         deadline = _now() + timeout
-        if await monitor.wait_for(MemberState.HAS_LEADER, deadline):
+        if await monitor.wait_for(state, deadline):
             return max(LEAST, deadline - _now())
         if monitor.state is MemberState.LEADERLESS:
             raise StatusError("ServiceUnavailable", f"{monitor.required} has no leader")
+        if monitor.state is MemberState.HEARS_LEADER:
+            raise StatusError("ServiceUnavailable", f"{monitor.required} cannot reach its leader")
         raise StatusError("ServiceUnavailable", f"{monitor.required} does not answer")
 
 

@@ -30,7 +30,9 @@ RECONNECT_FACTOR, RECONNECT_JITTER = 1.6, 0.2
 class MemberState(IntEnum):
     UNREACHABLE = 0
     LEADERLESS = 1
-    HAS_LEADER = 2
+    HEARS_LEADER = 2
+    """It knows a leader, but what it forwards does not arrive there."""
+    HAS_LEADER = 3
 
 
 class MemberMonitor:
@@ -138,7 +140,7 @@ class MemberMonitor:
     def _note_state(self, before: MemberState, seconds: float) -> None:
         if self.state is MemberState.UNREACHABLE:
             self._failures.failed(self.required, "silent", "store.", seconds)
-        elif self.state is MemberState.LEADERLESS:
+        elif self.state is not MemberState.HAS_LEADER:
             self._failures.failed(self.required, "leaderless", "store.", seconds)
         elif before is not MemberState.HAS_LEADER:
             self._failures.served(self.required)
@@ -164,6 +166,8 @@ class MemberMonitor:
             self.deposed_while_paused += 1
         self._was_leader = status.role == "leader"
         self._has_answered, self._refusals = True, 0
+        if status.awaits_retransmission:
+            return MemberState.HEARS_LEADER
         needs_none = status.role == "replica"
         return MemberState.HAS_LEADER if status.leader or needs_none else MemberState.LEADERLESS
 
