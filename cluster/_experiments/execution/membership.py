@@ -15,8 +15,10 @@ from cluster._base.addresses import machine_ip
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.cluster_hosts import initial_placements
 from cluster._experiments.execution.context import OBSERVER, RunContext
+from cluster._experiments.execution.store_cuts import is_cut_off
 from cluster._kubernetes.topology import masters, members, store_machines, store_spec, worker_hosts
 from cluster._world.power import PowerCut
+from cluster._world.ruleset import RuleSet
 
 if TYPE_CHECKING:
     from store.client.admin import AdminClient
@@ -57,8 +59,10 @@ def free_machine(context: RunContext, member: str) -> str:
 async def etcd_objection(context: RunContext, instead_of: str = "") -> str:
     """Says why etcd would refuse a new member now (its `strict-reconfig-check`), or returns ""."""
     statuses = await context.world.host_statuses()
-    staying = (name for name in context.members if name in statuses and name != instead_of)
-    away = [name for name in staying if statuses[name].state != "running"]
+    machines = {name: statuses[name].machine for name in context.members if name in statuses}
+    rules = RuleSet(list(await context.world.rules_in_force()))
+    staying = (name for name in machines if name != instead_of)
+    away = [name for name in staying if statuses[name].state != "running" or is_cut_off(name, machines, rules)]
     return f"etcd would refuse a new member while it cannot reach {' and '.join(away)}" if away else ""
 
 

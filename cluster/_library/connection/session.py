@@ -21,11 +21,11 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command
 from cluster._base.state_folder import STATE as STATE
 from cluster._base.state_search import find_cluster, visible_clusters
+from cluster._experiments.execution.store_cuts import is_cut_off
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import apiservers, etcd_of, members
 from cluster._library.notices import notice
 from cluster._library.simulation.files import is_simulated
-from cluster._world.faults import Link
 from cluster._world.proc.layout import Layout
 from cluster._world.rpc import Rpc
 from cluster._world.ruleset import RuleSet
@@ -294,10 +294,7 @@ class Session:
         if here is None or hosts[here]["state"] != "running":
             return _StoreReach.NO_MEMBER
         # A member that was cut off a moment ago still names a leader, and a write sent that way would be in doubt.
-        ends = [(name, hosts[name]["machine"]) for name in names if name in hosts and name != here]
-        links = [(Link(here, machine, *end), Link(*end, here, machine)) for end in ends]
-        cut_off = sum(any(rules.blocking_partition(link, "raft.append", 0) for link in both) for both in links)
-        if 2 * cut_off >= len(names):
+        if is_cut_off(here, {name: hosts[name]["machine"] for name in names if name in hosts}, rules):
             return _StoreReach.CUT_OFF
         try:
             status = await (await self.store()).status(here, timeout=STORE_TIMEOUT)
