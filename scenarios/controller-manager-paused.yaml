@@ -6,6 +6,7 @@ teaches: |
   goes on, another one leads, and the first write of the old one is a decision about the past. Preconditions (resourceVersion,
   uid) and names that follow from the owner turn many such writes into conflicts. The pods of ReplicaSets and DaemonSets have
   random names, so Capstan's manager also checks before each write that its time as the leader has not run out.
+  Kubernetes' own manager lacks that check, and so does Capstan's with the profile `kubernetes`.
 cluster:
   masters: 3
   workers: 3

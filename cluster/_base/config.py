@@ -203,7 +203,7 @@ class Timing:
     """The period of the liveness probes of a master's programs. Their other times are in proportion."""
 
     is_lenient: bool = True
-    """Whether the controllers forgive what Kubernetes' own do not (docs/reference/differences.md)."""
+    """Whether the components forgive what Kubernetes' own do not (docs/reference/differences.md)."""
     is_lease_set: bool = False
     """Whether the user has set a timer of leader election (timers.py). Nothing lengthens or replaces the three then."""
 

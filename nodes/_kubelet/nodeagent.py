@@ -39,9 +39,10 @@ class NodeAgent:
         self._name = context.config.node
         timing = context.config.timing
         # Kubernetes waits a whole interval for an answer, while TCP sends a lost request again. The bus does not.
-        self._client = context.client.with_timeout(
-            min(timing.request_timeout, max(timing.node_monitor_grace / 4, 0.25))
-        )
+        # A master's kubelet loses none, since its apiserver is on its own machine.
+        patience = timing.node_status_update if context.config.has_static_pods else 0.0
+        timeout = min(timing.request_timeout, max(timing.node_monitor_grace / 4, 0.25))
+        self._client = context.client.with_timeout(max(timeout, patience))
         self._report_due = 0.0
         self._up_to_date: tuple[Object, Machine] | None = None
         """The last Node whose status said all about this machine. Until one of them changes, there is nothing new."""

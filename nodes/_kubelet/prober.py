@@ -23,6 +23,9 @@ from nodes._kubelet.probes import (
 )
 from nodes._runtime.interface import ContainerKey, ProbeResult
 
+_FIRST_PROBE = 0.001
+"""Seconds in which the status goes out before the probe's answer. A simulated probe would take none."""
+
 
 @dataclass(frozen=True, slots=True)
 class ProbeTarget:
@@ -70,8 +73,7 @@ class Prober:
         return health(self._specs, self._outcomes)
 
     def prime(self, started: bool, ready: bool) -> None:
-        """Take over the results of an earlier boot of the kubelet, so that its restart does not make the pod
-        unready."""
+        """Takes over the results of an earlier boot of the kubelet, which hold until the first probe."""
         if started and "startup" in self._specs:
             self._outcomes["startup"] = True
         if ready and "readiness" in self._specs:
@@ -118,9 +120,19 @@ class Prober:
             return
         await ticker.tick()
         if spec.purpose == "readiness" and state.run == 0:
-            self._request_sync()  # Kubernetes records a new container as not ready, which counts as a change
+            await self._record_as_new()
         while clock.monotonic() < self.target.began + spec.initial_delay:
             await ticker.tick()
+
+    async def _record_as_new(self) -> None:
+        """Before its first probe, Kubernetes 1.34 records a container as not ready, which counts as a change.
+
+        To a restarted kubelet every container is new."""
+        self._request_sync()
+        if self._outcomes.get("readiness") and not self._context.config.timing.is_lenient:
+            self._outcomes["readiness"] = False
+            self._changed()
+            await asyncio.sleep(_FIRST_PROBE)
 
     async def _series(self, purpose: Purpose) -> None:
         clock = self._context.host.clock

@@ -212,11 +212,82 @@ def test_a_noschedule_taint_does_not_wake_the_daemonset_controller_as_in_kuberne
         assert cluster.get("DaemonSet", "agent")["status"].get("numberMisscheduled", 0) == misscheduled
 
 
-def test_adding_a_member_while_another_is_down_warns_that_etcd_refuses_it(capsys):
+def test_a_daemonset_counts_a_node_again_as_soon_as_it_loses_its_taint():
+    with Cluster.simulated(masters=1, workers=2, profile="kubernetes") as cluster:
+        cluster.apply(daemonset("agent"))
+        cluster.sleep(5)
+
+        def misscheduled_after(name, patch):
+            cluster.strike({"patch": {"object": name, "patch": patch}})
+            cluster.sleep(1)
+            return cluster.get("DaemonSet", "agent")["status"]["numberMisscheduled"]
+
+        misscheduled_after("node/worker-0", {"spec": {"taints": [{"key": "repair", "effect": "NoSchedule"}]}})
+        assert misscheduled_after("daemonset/agent", {"spec": {"revisionHistoryLimit": 3}}) == 1
+        assert misscheduled_after("node/worker-0", {"spec": {"taints": None}}) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("profile", "available"), [("kubernetes", 1), ("fast", 2)])
+def test_a_daemonset_waits_all_of_min_ready_seconds_again_as_in_kubernetes(profile, available):
+    with Cluster.simulated(masters=1, workers=2, profile=profile) as cluster:
+        agent = daemonset("agent")
+        agent["spec"]["minReadySeconds"] = 10
+        cluster.apply(agent)
+        cluster.sleep(3)
+        cluster.delete("Pod", meta.name_of(cluster.list("Pod")[0]))
+        cluster.sleep(14)
+        assert cluster.get("DaemonSet", "agent")["status"]["numberAvailable"] == available
+        cluster.sleep(6)
+        assert cluster.get("DaemonSet", "agent")["status"]["numberAvailable"] == 2
+
+
+@pytest.mark.parametrize(("profile", "was_unready"), [("kubernetes", True), ("fast", False)])
+def test_a_restarted_kubelet_reports_a_probed_pod_as_unready_for_a_moment_as_in_kubernetes(profile, was_unready):
+    with Cluster.simulated(masters=1, workers=1, profile=profile) as cluster:
+        start(cluster, pod("web", container={"readinessProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 2}}))
+        cluster.sleep(2)
+        before = meta.condition(cluster.get("Pod", "web"), "Ready")
+        cluster.strike({"restart": "kubelet-0"})
+        cluster.sleep(5)
+        after = meta.condition(cluster.get("Pod", "web"), "Ready")
+        assert (after["status"], after != before) == ("True", was_unready)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("profile", "expected"), [("kubernetes", "Unknown"), ("fast", "True")])
+def test_a_manager_that_wakes_beside_its_successor_marks_a_healthy_node_as_in_kubernetes(profile, expected):
+    with Cluster.simulated(masters=2, workers=1, profile=profile) as cluster:
+        timing = cluster.spec.timing
+        cluster.wait("lease kube-controller-manager is held")
+
+        def lease(name="kube-controller-manager", namespace="kube-system"):
+            return cluster.get("Lease", name, namespace)["spec"]
+
+        # A renewal that has come since the manager's last pass would spare the node.
+        cluster.sleep(timing.node_lease_renew)
+        renewal = lease("worker-0", "kube-node-lease")
+        cluster.wait(lambda: lease("worker-0", "kube-node-lease") != renewal)
+        cluster.sleep(1.1 * timing.node_monitor_period)
+        (sleeper,) = cluster.find("leader:controller-manager")
+        pause = cluster.pause(sleeper)
+        cluster.sleep(1.1 * timing.node_monitor_grace)
+        successor = lease()["holderIdentity"]
+        pause.heal()
+        cluster.sleep(0.2)
+        assert readiness(cluster)["status"] == expected
+        if expected == "Unknown":
+            assert cluster.why("node/worker-0").headline.endswith(f"because {sleeper} was paused.")
+        cluster.sleep(timing.leader_lease)
+        assert (readiness(cluster)["status"], lease()["holderIdentity"]) == ("True", successor)
+
+
+@pytest.mark.parametrize("fault", ["kill", "isolate"])
+def test_adding_a_member_while_another_is_down_warns_that_etcd_refuses_it(capsys, fault):
     with Cluster.simulated(masters=3, workers=0) as cluster:
         cluster.add_member()
         assert capsys.readouterr().err == ""
         (follower, *_) = cluster.find("followers:store")
-        cluster.kill(follower)
+        getattr(cluster, fault)(follower)
         cluster.add_member()
         assert f"etcd would refuse a new member while it cannot reach {follower}" in capsys.readouterr().err

@@ -19,6 +19,9 @@
     Rule 7: with `leader_renew`, renewals that succeed come at the ticks of that longer period, and last nearly as long
             as the Lease. A standby then reads rarely and from its apiserver's cache, but from the store just after the
             Lease has run out. Its takeover so comes as soon as otherwise, and as long after the leader has stopped.
+    Rule 8: unless the profile is lenient, a leader counts its deadline as client-go does: from when it begins a
+            renewal, however late that is. Nor does it stop sooner for another holder. After a pause it so works beside
+            its successor for a whole deadline, against rules 2 and 4.
 
 As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
 """
@@ -94,9 +97,14 @@ class Candidate:
     def holder(self) -> str:
         return str(self.observed["spec"].get("holderIdentity") or "") if self.observed else ""
 
+    @property
+    def has_rival(self) -> bool:
+        """Whether the Lease was last seen with another holder."""
+        return self.holder not in ("", self.identity)
+
     def may_take(self, now: float) -> bool:
         """Whether the Lease is free, our own, or has not been renewed in time."""
-        return self.holder in ("", self.identity) or now >= self.expires_at()
+        return not self.has_rival or now >= self.expires_at()
 
     def expires_at(self) -> float:
         written = (self.observed["spec"].get("leaseDurationSeconds") or 0) if self.observed else 0
@@ -129,7 +137,7 @@ class Candidate:
         self.stretch = written / self.lease_duration if written > math.ceil(self.lease_duration) else 1.0
 
     def count_as_renewed(self, time: float) -> None:
-        """A simulation has skipped the renewals until this time, because no other candidate could see them."""
+        """Extends the leadership as a renewal at this time would: for rule 8, or if a simulation has skipped those."""
         if self.leading_since is not None:
             self.leading_since = max(self.leading_since, time)
 
@@ -157,7 +165,7 @@ class Candidate:
 
     def loss(self, subject: str, apiserver: str, now: float) -> Decision:
         """Says why it leads no more, after `stop_leading`."""
-        if self.holder not in ("", self.identity):
+        if self.has_rival:
             holder = holder_of(self.observed)
             return Decision(subject, "lease-lost", {"holder": holder}, (Earlier(holder, subject, "lease-acquired"),))
         seconds = round(now - self.last_renewal, 3)
@@ -222,6 +230,8 @@ class Elector:
         return Candidate(identity, timing.leader_lease, leads_for)
 
     def _fence(self) -> str:
+        if not self._timing.is_lenient and self.candidate.leading_since is not None:
+            return ""
         self.candidate.count_as_renewed(self._renewals.skipped_until())
         # The loop's time may be that of the start of its turn, before a pause.
         if self._host.clock.monotonic() < self.candidate.leading_until() or self._host.is_disabled("standby"):
@@ -260,7 +270,7 @@ class Elector:
     def _note_takeover(self) -> None:
         candidate, period = self.candidate, max(self._timing.leader_renew, self._timing.leader_retry)
         is_overdue = asyncio.get_running_loop().time() > candidate.observed_at + OVERDUE * period
-        if is_overdue and candidate.holder not in ("", candidate.identity):
+        if is_overdue and candidate.has_rival:
             self._timers.show(Timer(TAKEOVER, "", candidate.observed_at, candidate.expires_at()))
         else:
             self._timers.end(TAKEOVER)
@@ -268,7 +278,7 @@ class Elector:
     def _reads_rarely(self, now: float) -> bool:
         """Returns whether this is a standby of rule 7 whose leader has renewed in time."""
         candidate = self.candidate
-        is_held = candidate.holder not in ("", candidate.identity) and now < candidate.expires_at()
+        is_held = candidate.has_rival and now < candidate.expires_at()
         return is_held and self._timing.leader_renew > self._timing.leader_retry
 
     def _standby_pause(self) -> float:
@@ -316,18 +326,23 @@ class Elector:
         """Returns when leadership is lost: the renew deadline is over, or another candidate holds the Lease."""
         loop, candidate = asyncio.get_running_loop(), self.candidate
         period = self._timing.leader_retry
-        due = loop.time() + period
-        while loop.time() < candidate.leading_until() and candidate.holder in ("", candidate.identity):
+        due, is_renewed = loop.time() + period, True
+        while loop.time() < candidate.leading_until():
+            if candidate.has_rival and self._timing.is_lenient:
+                return
             if self._renewals.is_skipping():
                 await self._renewals.sleep(period)
                 candidate.count_as_renewed(self._renewals.skipped_until())
                 continue
+            if is_renewed and not self._timing.is_lenient:  # rule 8
+                await asyncio.sleep(due - loop.time())
+                candidate.count_as_renewed(loop.time() - period)
             try:
                 async with asyncio.timeout_at(candidate.leading_until()):
                     await asyncio.sleep(due - loop.time())
                     due = loop.time() + period  # the time that a failed attempt took counts as waiting
                     overdue = loop.call_later((OVERDUE - 1) * period, self._note_lease)
-                    if await self._try_acquire_or_renew():
+                    if is_renewed := await self._try_acquire_or_renew():
                         due = self._next_renewal(loop.time())
                         overdue.cancel()
                         self._timers.end(LEASE)
@@ -357,7 +372,7 @@ class Elector:
         self._client.timeout = deadline if is_starved else deadline / 2
         try:
             # A leader knows what it wrote, and reads only after a write has failed.
-            if candidate.leading_since is not None and await self._try_write(stretch):
+            if candidate.leading_since is not None and not candidate.has_rival and await self._try_write(stretch):
                 return True
             candidate.observe(await self._read(), loop.time())
             return candidate.may_take(loop.time()) and await self._try_write(stretch)
@@ -372,7 +387,7 @@ class Elector:
         sent = loop.time()
         lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
         write = self._client.update if candidate.observed else self._client.create
-        takes_over = candidate.holder not in ("", candidate.identity)
+        takes_over = candidate.has_rival
         try:
             candidate.record_renewal(await write(lease), sent, loop.time())
         except StatusError:

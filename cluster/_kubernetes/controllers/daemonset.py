@@ -150,11 +150,18 @@ def _decide(plan: PlanBuilder, view: View, state: _SyncState) -> None:
 
 
 def _until_available(state: _SyncState) -> Iterator[float]:
-    """Yields the rest of minReadySeconds for each pod that waits for it."""
+    """Yields when to look again at each pod that waits for minReadySeconds.
+
+    Kubernetes waits for all of that time again, however little of it is left."""
     for pod in chain.from_iterable(state.pods.values()):
-        if views.pod_ready(pod) and not state.available(pod):
-            since = (meta.condition(pod, "Ready") or {}).get("lastTransitionTime")
-            yield max(0.0, meta.parse_time(since) + state.min_ready - state.ctx.now) if since else 1.0
+        if not views.pod_ready(pod) or state.available(pod):
+            continue
+        if not state.ctx.timing.is_lenient:
+            yield state.min_ready
+        elif since := (meta.condition(pod, "Ready") or {}).get("lastTransitionTime"):
+            yield max(0.0, meta.parse_time(since) + state.min_ready - state.ctx.now)
+        else:
+            yield 1.0
 
 
 def _new_state(view: View, daemonset: Object, owned: list[Object], census: Census, ctx: Context) -> _SyncState:
@@ -424,8 +431,8 @@ _WORKLOAD = workload_keys("DaemonSet")
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:
-    """As in Kubernetes, a change of a node concerns only the sets that must create or delete a pod there. So a
-    NoSchedule taint shows in a set's counts only when something else changes."""
+    """As in Kubernetes, a change of a node concerns only the sets that must create or delete a pod there, or count a
+    pod as misscheduled. So a first NoSchedule taint shows in a set's counts only when something else changes."""
     keys = _eligibility_keys(view, kind, old, new)
     if kind != "Node" or old is None or new is None:
         return keys
@@ -436,8 +443,9 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list
 def _has_work_on(view: View, daemonset: Object, node: Object) -> bool:
     fit = node_eligibility(daemonset, node)
     owners = (meta.controller_of(pod) or {} for pod in indexes.on_node(view, "Pod", meta.name_of(node)))
-    has_pod = any(owner.get("uid") == meta.uid_of(daemonset) for owner in owners)
-    return not fit.should_continue if has_pod else fit.should_run
+    if not any(owner.get("uid") == meta.uid_of(daemonset) for owner in owners):
+        return fit.should_run
+    return not fit.should_continue or bool((daemonset.get("status") or {}).get("numberMisscheduled"))
 
 
 def _eligibility_keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:

@@ -255,9 +255,10 @@ def _update_node(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Con
 
 
 def mark_unknown(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Context) -> None:
-    # A live read tells a node without heartbeats from a lagging watch.
-    revision = str(lease["metadata"].get("resourceVersion", "")) if lease is not None else ""
-    plan.add(Verify("Lease", LEASE_NAMESPACE, meta.name_of(node), "unchanged", resource_version=revision))
+    if ctx.timing.is_lenient:
+        # A live read tells a node without heartbeats from a lagging watch. Kubernetes 1.34 trusts its cache.
+        revision = str(lease["metadata"].get("resourceVersion", "")) if lease is not None else ""
+        plan.add(Verify("Lease", LEASE_NAMESPACE, meta.name_of(node), "unchanged", resource_version=revision))
     stamp = meta.timestamp(ctx.now)
     conditions: list[dict[str, Any]] = list((node.get("status") or {}).get("conditions") or [])
     for type in _KUBELET_CONDITIONS:

@@ -1,4 +1,6 @@
-"""Two leaders never write at the same time, by the store's order of writes, under pauses and partitions."""
+"""Two leaders never write at the same time, by the store's order of writes, under pauses and partitions.
+
+The exception is a paused leader in a profile that is not lenient."""
 
 from __future__ import annotations
 
@@ -24,8 +26,9 @@ FAST = dataclasses.replace(TIMING, leader_lease=2.0, leader_renew_deadline=1.2, 
 class Busy:
     """Candidates that write continuously while they lead; the store has the order of their writes."""
 
-    def __init__(self, real: Real) -> None:
+    def __init__(self, real: Real, timing=FAST) -> None:
         self.real = real
+        self.timing = timing
         self.count = 0
 
     async def run(self, host: Host) -> None:
@@ -43,12 +46,12 @@ class Busy:
                     await client.create(config_map(f"{host.name}.{self.count}"))
                 await asyncio.sleep(host.rng.uniform(0.0, 0.1))
 
-        await lead(client, host, "job", FAST, work)
+        await lead(client, host, "job", self.timing, work)
 
 
-async def terms(real: Real) -> list[str]:
+async def terms(real: Real, judge: str = "judge") -> list[str]:
     """Names of the writers in the order of what they wrote, each as often as it was another's turn before."""
-    items = (await (await real.client("judge")).list("ConfigMap", "default"))["items"]
+    items = (await (await real.client(judge)).list("ConfigMap", "default"))["items"]
     items.sort(key=lambda item: int(item["metadata"]["resourceVersion"]))
     found: list[str] = []
     for item in items:
@@ -118,5 +121,26 @@ def test_a_standbys_writes_are_not_sent() -> None:
         await eventually(lambda: leaders(real)[-1] == "standby", within=10)
         await client.create(config_map("a"))
         wait.cancel()
+
+    on_real_store(scenario)
+
+
+def test_as_in_client_go_a_woken_leader_writes_beside_its_successor_for_one_deadline():
+    async def scenario(real):
+        world, busy = real.world, Busy(real, dataclasses.replace(FAST, is_lenient=False))
+        for i in range(2):
+            world.add(f"manager-{i}", f"machine-{i}", busy.run)
+        await eventually(lambda: bool(leaders(real)), within=5, what="a leader")
+        await asyncio.sleep(FAST.leader_retry / 2)
+        await world.pause(leaders(real)[0])
+        await eventually(lambda: len(leaders(real)) == 2, within=20, what="another leader")
+        await world.resume(leaders(real)[0])
+        await asyncio.sleep(FAST.leader_renew_deadline - 0.2)
+        before = len(await terms(real, "before"))
+        await asyncio.sleep(0.4)
+        after = await terms(real, "after")
+        await asyncio.sleep(1)
+        assert 2 < before < len(after)
+        assert (await terms(real), after[-1]) == (after, *leaders(real)[1:])
 
     on_real_store(scenario)
