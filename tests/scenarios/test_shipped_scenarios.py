@@ -168,6 +168,11 @@ def test_a_scenario_whose_fault_has_no_effect_is_unknown() -> None:
 # ── what scenarios have found ──
 
 
+def test_a_member_that_is_cut_off_before_its_first_renewal_is_evicted_on_time() -> None:
+    _, verdict = play(load("member-returns"), 2)
+    assert verdict.outcome == "holds", verdict.reason
+
+
 @pytest.mark.soak(rng=[1, 2])
 @pytest.mark.parametrize("rng", [0, 1, 2])
 def test_a_restarted_kubelet_with_a_stale_apiserver_starts_no_deleted_pod(rng: int) -> None:

@@ -52,7 +52,7 @@ class Clocks:
         return monotonic - self.last_sign > self.patience
 
     def note_sign(self, cluster: str, monotonic: float) -> None:
-        """Records that a member has passed a probe, or that its agent has renewed its Lease."""
+        """Records that a member has passed a probe, or that its agent has reported or renewed its Lease."""
         if self.is_silent(monotonic):
             self.spared = dict.fromkeys(self.ready, monotonic)
             self.on_return()
@@ -86,6 +86,9 @@ def observe(clocks: Clocks, kind: str, old: Object | None, new: Object | None, m
     before = clocks.tainted.get(name, {})
     clocks.tainted[name] = {taint["key"]: before.get(taint["key"], monotonic) for taint in _evicting(new)}
     clocks.ready[name] = names.readiness(new) == "True"
+    if clocks.ready[name] and old is not None and names.readiness(old) != "True":
+        # Otherwise another member's first probe would spare this one, although its agent has only just reported.
+        clocks.note_sign(name, monotonic)
     if was_isolated and clocks.ready[name]:
         clocks.spared = dict.fromkeys(clocks.ready, monotonic)
     if clocks.ready[name] and not clocks.tainted[name]:
