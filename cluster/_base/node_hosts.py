@@ -24,6 +24,11 @@ def host_on(machine: str, component: str) -> str:
     return f"{component}-{number}"
 
 
+def host_of_static_pod(pod: str, node: str) -> str:
+    """Returns the host that a master's pod of this name stands for, or ""."""
+    return next((host_on(node, component) for component, name in STATIC_PODS.items() if pod == f"{name}-{node}"), "")
+
+
 def kubelet_of(node: str) -> str:
     return host_on(node, "kubelet")
 

@@ -97,6 +97,14 @@ def test_a_paused_program_is_restarted_and_a_killed_one_stays_down(kubeadm):
     kubeadm.wait(lambda: views.pod_ready(mirror(kubeadm, "kube-controller-manager-master-0")), 5)
 
 
+def test_a_fault_on_a_mirror_pod_is_refused_with_the_name_of_its_program(kubeadm):
+    target = "pod:kube-system/etcd-master-0"
+    for entry in ({"kill": target}, {"isolate": target}, {"partition": f"{target} | worker-0"}):
+        with pytest.raises(UsageError, match="name its program: store-0"):
+            kubeadm.strike(entry | {"for": 1})
+    assert not kubeadm.faults()
+
+
 def test_a_managed_master_is_no_node(prepared):
     with pytest.raises(UsageError, match="master-0"):
         prepared.fault("runtime", "master-0")

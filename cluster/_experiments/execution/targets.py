@@ -17,6 +17,7 @@ from typing import Any, Literal
 from cluster._base.cluster_names import HUB, MEMBERS, cluster_of, in_world, split
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
+from cluster._base.node_hosts import host_of_static_pod
 from cluster._experiments.execution import pod_answers
 from cluster._experiments.execution.host_names import addresses_of
 from cluster._experiments.execution.observer import Observer, leader_of
@@ -26,6 +27,7 @@ from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.coordination.holding_pods import holding_pods, leases_named
 from cluster._kubernetes.api.meta import deleting, key_of, labels_of, name_of, namespace_of
 from cluster._kubernetes.api.pod_selectors import parse_pods, split_namespace
+from cluster._kubernetes.api.views import is_mirror_pod
 from cluster._kubernetes.topology import upstream_programs
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION
@@ -53,6 +55,7 @@ class TargetResolver:
         self.context = observer.context
         self._hosts: Mapping[Address, HostStatus] = {}
         self._pod_machines: dict[str, str] = {}
+        self._mirrored: dict[str, Address] = {}
 
     async def resolve(
         self,
@@ -100,6 +103,7 @@ class TargetResolver:
             given = () if is_rest else targets
             remembered = drawn if len(named) < 2 else None
             side = await self.resolve(given, rng, "ends", drawn=remembered, avoid=earlier, far_end=bool(earlier))
+            self.reject_mirror_pods(side)
             named.append(side)
         taken = {self.machine(name) for group in named for name in group if not name.startswith(POD)}
         others = tuple(m for m in self._machines() if m not in taken)
@@ -212,6 +216,13 @@ class TargetResolver:
             text = f"{name} ({etcd.endpoints[members.index(name)]}) is a real etcd's process, not one of this cluster"
             remedy = "stop or kill it where it runs, or cut machines off from it with `partition`"
             raise UsageError(text, place=target.text, remedy=remedy, status=1)
+
+    def reject_mirror_pods(self, names: Sequence[str]) -> None:
+        """Raises UsageError if these are only mirror pods, which have neither containers nor traffic to strike."""
+        if not names or not all(name in self._mirrored for name in names):
+            return
+        remedy = f"name its program: {self._mirrored[names[0]]}"
+        raise UsageError("no fault reaches a mirror pod", place=names[0], remedy=remedy)
 
     def _reject_foreign_holder(self, target: Target, names: Sequence[str]) -> None:
         """Raises UsageError for the holder of a Lease that is no host, since no fault would reach it by that name."""
@@ -404,6 +415,8 @@ class TargetResolver:
             return ""
         name = f"{POD}{namespace_of(pod)}/{name_of(pod)}"
         self._pod_machines[name] = node
+        if is_mirror_pod(pod) and (host := host_of_static_pod(name_of(pod), node)):
+            self._mirrored[name] = host
         return name
 
     async def server_of(self, host: str, pattern: str) -> Sequence[str]:

@@ -144,7 +144,9 @@ class ActionContext:
 
     async def targets(self, want: TargetKind, name: str = "targets") -> tuple[str, ...]:
         given = _as_tuple(self.arg(name))
-        return self.mark_resolved(await self.resolver.resolve(given, self.rng, want, drawn=self.drawn))
+        found = await self.resolver.resolve(given, self.rng, want, drawn=self.drawn)
+        self.resolver.reject_mirror_pods(found)
+        return self.mark_resolved(found)
 
     async def optional_targets(self, name: str, near: Sequence[str] = ()) -> tuple[str, ...]:
         """The hosts or machines of an argument; empty if the scenario does not give it. `near` is the other
@@ -154,6 +156,7 @@ class ActionContext:
         if not given:
             return self.mark_resolved(())
         found = await self.resolver.resolve(given, self.rng, want, drawn=self.drawn, avoid=near, far_end=bool(near))
+        self.resolver.reject_mirror_pods(found)
         return self.mark_resolved(found)
 
     def listed(self, names: Sequence[str]) -> str:
