@@ -123,6 +123,8 @@ class PodDecisions(NamedTuple):
         is_same = _entries(old).get(name, {}).get("restartCount") == container.attempt
         ended = container.ended or container.last
         if ended is None or (container.phase == "running" and is_same):
+            if is_same and container.stop_by == NEVER and not container.probe_failures:
+                return self._of_container(name, "pod-probed-anew", (Started(),))
             return self._of_container(name, "pod-probe-failed", self._probe_failure(name), **self._how(name))
         return Decision(self.subject, "pod-not-ready", {}, (self._after_end(name, ended),))
 

@@ -206,6 +206,8 @@ def test_a_clock_that_is_set_back_costs_the_node_as_in_kubernetes(profile, expec
         for _ in range(30):
             cluster.sleep(grace / 20)
             seen.add(readiness(cluster)["status"])
+            if readiness(cluster)["status"] == "Unknown":
+                assert cluster.why("node/worker-0").headline.endswith("because the clock of worker-0 was wrong.")
         assert seen == {"True", expected}
 
 
@@ -260,6 +262,7 @@ def test_a_restarted_kubelet_reports_a_probed_pod_as_unready_for_a_moment_as_in_
         cluster.sleep(5)
         after = meta.condition(cluster.get("Pod", "web"), "Ready")
         assert (after["status"], after != before) == ("True", was_unready)
+        assert ("because kubelet-0 was" in cluster.why("pod/web").headline) == was_unready
 
 
 @pytest.mark.slow
@@ -288,6 +291,7 @@ def test_a_manager_that_wakes_beside_its_successor_marks_a_healthy_node_as_in_ku
             assert cluster.why("node/worker-0").headline.endswith(f"because {sleeper} was paused.")
         cluster.sleep(timing.leader_lease)
         assert (readiness(cluster)["status"], lease()["holderIdentity"]) == ("True", successor)
+        assert cluster.why(sleeper).headline.startswith(f"{sleeper} runs again, after it stood still for ")
 
 
 @pytest.mark.parametrize("fault", ["kill", "isolate"])

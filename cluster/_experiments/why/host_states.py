@@ -90,6 +90,11 @@ def host_state(causes: Causes, host: str, at: float) -> State:
         return State(f"{host} runs, but cannot do its work", waits=waits)
     if decided := causes.indexes.own.last_of_host(host, at):
         return decision_state(causes, decided)
+    latest = next(causes.indexes.processes.downtimes(host, -math.inf, at), None)
+    if latest is not None and latest.is_pause:
+        return State(
+            f"{host} runs again, after it stood still for {latest.until - latest.since:.1f} s", [causes.down(latest)]
+        )
     has_ended = causes.indexes.processes.last_end(host, at)
     return State(f"{host} has started again" if has_ended else f"{host} runs", [causes.started(host, at)])
 

@@ -105,8 +105,15 @@ class Obstacles:
         else:
             found = _fewest(span, self._on_link(host, silence, span))
         if silence.through_store:
-            found = found or self._of_apiservers(span)
+            found = found or self._of_apiservers(span) or self._of_clock(silence.peer, span)
         return found
+
+    def _of_clock(self, peer: str, span: Span) -> list[Obstacle]:
+        """A kubelet's renewal that has arrived is still no heartbeat if its time has gone back."""
+        if component_of(peer) != "kubelet":
+            return []
+        faults = self._processes.faults_on(peer, *span, "clock moved")
+        return [Obstacle(span, fault) for fault in faults[:1]]
 
     def of_client(self, host: str, span: Span) -> list[Obstacle]:
         """Returns what keeps the host from acting through the API, whether or not it could note that."""

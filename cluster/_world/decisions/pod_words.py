@@ -163,6 +163,7 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "pod-ready-again": "declared {name} ready, since its containers still were",
     "pod-not-ready": "declared {name} not ready",
     "pod-probe-failed": _probe_failed,
+    "pod-probed-anew": _container("declared {it} not ready until it had made a readiness probe itself"),
     "pod-ended": _ended,
     "pod-removed": "confirmed that {name} had stopped, so that it could be removed",
     "pod-stopping": "is stopping {name}, and waits up to {grace:g} s for its containers to exit",

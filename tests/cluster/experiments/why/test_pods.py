@@ -183,6 +183,7 @@ OF_MACHINES = {
     "pod-awaits-runtime": "can neither start nor stop the containers of web without its container runtime",
     "kubelet-awaits-runtime": "cannot start without its container runtime",
     "kubelet-has-runtime": "reached its container runtime",
+    "pod-probed-anew": "declared web not ready until it had made a readiness probe itself",
     "mirror-created": "created web as the mirror pod of store-0",
     "mirror-updated": "wrote that into the mirror pod web",
 }
@@ -190,7 +191,7 @@ OF_MACHINES = {
 
 @pytest.mark.parametrize("rule", OF_MACHINES)
 def test_the_sentences_of_a_machine_that_fails(rule):
-    facts = {"message": "container runtime is down", "priority": 0, "grace": 4.0, "host": "store-0"}
+    facts = {"message": "container runtime is down", "priority": 0, "grace": 4.0, "host": "store-0", "alone": True}
     assert sentence(Decision("Pod/default/web", rule, facts)) == OF_MACHINES[rule]
 
 
