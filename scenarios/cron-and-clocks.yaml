@@ -26,7 +26,7 @@ timeline:
   within: 184s
   expect: never
 - say: Three times have passed without a Job.
-- wait: 25s  # the Lease has run out, so the managers may first have to settle who leads
+- wait: 25s  # the Lease has run out, so the managers may first have to elect a leader
 - await: event SuccessfulCreate on cronjob/tick seen = 2
   within: 5s
 - say: One Job makes up for all three.

@@ -33,7 +33,7 @@ steadyState:
 - lease kube-controller-manager is held
 warmUp:
 - apply: deployment-spread.yaml
-- scale: {object: deployment/web, replicas: 28}
+- scale: {object: deployment/web, replicas: 36}
 - await: deployment web is rolled out
 timeline:
 - kill: pods:kube-system/app=network-agent
