@@ -33,6 +33,6 @@ def test_a_write_fails_as_on_kubernetes_while_its_member_only_hears_the_leader()
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("kept", [1, 2])
+@pytest.mark.parametrize("kept", [1, 2, 8])
 def test_the_drawn_faults_meet_the_bars(kept):
     assert section.report("sim", results_of(draw(kept, 20), kept))

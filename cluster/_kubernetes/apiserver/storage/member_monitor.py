@@ -31,7 +31,7 @@ class MemberState(IntEnum):
     UNREACHABLE = 0
     LEADERLESS = 1
     HEARS_LEADER = 2
-    """It knows a leader, but what it forwards does not arrive there."""
+    """The member knows a leader, but what it forwards does not arrive there."""
     HAS_LEADER = 3
 
 
