@@ -49,9 +49,7 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "node-tainted": lambda f: f"tainted {f['name']} with {_taints(*f['taints'])}",
     "node-untainted": lambda f: f"took the taint {_taints(*f['taints'])} off {f['name']}",
     "node-judged-anew": "took the NoExecute taint off {name}, since a new leader judges each node anew",
-    "evictions-cancelled": (
-        "took the NoExecute taint off {name}, since no node at all was ready (in Kubernetes a race can leave it on)"
-    ),
+    "evictions-cancelled": "took the NoExecute taint off {name}, since no node was ready (Kubernetes may leave it on)",
     "all-zones-down": "evicts nothing from {name}: no node is ready, so it suspects its own network",
     "zone-disrupted": "evicts nothing from {name} while most nodes of its zone are not ready",
     "zone-rate-limited": "waits to taint {name}, since it evicts from one node of a zone every {seconds:g} s",
