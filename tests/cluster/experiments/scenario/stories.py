@@ -140,6 +140,8 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args |= {"way": "full"} if args.get("way") in ("error", "sync-drop", "truncate", "wipe") else {}
     if action == "disk":
         args |= {"mode": "", "way": args["way"].replace("permissions", "full")}
+    if action == "restart" and args["way"] == "graceful":
+        args |= {"targets": (target("worker-0"),), "containers": (), "disk": "keep"}
     if action == "loseDisk":
         args["targets"] = (target("one of members"),)
     if action == "heal":
