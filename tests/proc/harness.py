@@ -21,6 +21,8 @@ from tests.subnets import SUBNET
 
 PATIENCE = 120.0
 """Seconds after which something hangs. No test passes or fails because of a shorter wait."""
+COMMAND_PATIENCE = 540.0
+"""A command can be a whole search. It is killed just before pytest's `timeout`, so that its output is shown."""
 SMALL = ("--masters", "1", "--workers", "1", "--profile", "kubernetes", "--no-dns")
 """The profile `fast` costs seven times the CPU at idle, and takes a second of a busy machine for a lost node.
 
@@ -96,7 +98,7 @@ class Command:
 
     def wait(self):
         """Returns how it ended, and what it printed that was not yet read. One that hangs is killed."""
-        timer = threading.Timer(2 * PATIENCE, self._fork.kill)  # it may itself wait for PATIENCE
+        timer = threading.Timer(COMMAND_PATIENCE, self._fork.kill)
         timer.start()
         with self.stdout, self._error:
             try:
