@@ -13,12 +13,13 @@ cluster:
 steadyState:
   conditions:
   - all nodes are Ready
-timeline:
+warmUp:
 - apply: job-partition.yaml
 - await: pods job-name=twice running = 1
   within: 20s
 - await: pods job-name=waits running = 1
   within: 20s
+timeline:
 - isolate: [worker-0]
   name: lost
 - await: pods job-name=twice terminating = 1

@@ -17,12 +17,14 @@ from cluster._experiments.controls.claims import Claim, claims
 from cluster._experiments.controls.control import Control
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.controls import predicate
+from cluster._experiments.scenario.mechanisms import MECHANISMS
 from cluster._experiments.scenario.model import Scenario
 
 SIMULATED_SEEDS = 3
 """A control that fails in 9 of 10 seeds thus holds by chance in one experiment of a thousand."""
 _UNCHANGED = Control("unchanged", "with nothing switched off", "", lambda scenario: scenario)
 _NO_CONTROL = "no control has made it fail"
+_USE_WARM_UP = "move the entries before the first fault into `warmUp`, where the mechanism still works"
 
 Play = Callable[[Control, int], tuple[Run, Verdict]]
 """Makes the run of a control with a seed. It raises UsageError if that run is refused."""
@@ -129,7 +131,7 @@ class ControlJudge:
         if (control.key, seed) not in self._played:
             folder = control.folder(seed)
             try:
-                findings = self._findings(*self._play(control, seed))
+                findings = self._findings(control, *self._play(control, seed))
             except UsageError as error:
                 folder, findings = "", self._all_unknown(f"{COULD_NOT_START}: {error.args[0]}")
             words = control.key, control.condition, control.tests
@@ -139,9 +141,10 @@ class ControlJudge:
             self._played[control.key, seed] = runs
         return self._played[control.key, seed]
 
-    def _findings(self, run: Run, verdict: Verdict) -> dict[str, Finding]:
+    def _findings(self, control: Control, run: Run, verdict: Verdict) -> dict[str, Finding]:
         if verdict.could_not_start:
-            return self._all_unknown(verdict.reason)
+            is_off_too_soon = control.key in MECHANISMS and "timeline" in run.meta.phases
+            return self._all_unknown(f"{verdict.reason}; {_USE_WARM_UP}" if is_off_too_soon else verdict.reason)
         found = {claim.name: claim.finding_in(run, verdict) for claim in self._claims}
         if run.meta.complete:
             return found

@@ -221,3 +221,13 @@ def test_a_control_keeps_its_mechanism_until_the_first_awaits_have_held():
     text = experiment(objects, "all nodes are Ready", timeline, "faults-hit", duration="1s")
     verdict = with_controls(naming(text, "job-controller"))
     assert (verdict.outcome, verdict.controls[0].outcome) == ("holds", "tested"), verdict.reason
+
+
+@pytest.mark.slow
+def test_a_set_up_that_needs_the_mechanism_is_sent_to_the_warm_up_where_it_works():
+    timeline = """[scale: {object: deployment/nginx, replicas: 3}, {await: endpoints nginx = 3, within: 2s},
+        delete: 'one of pods:app=nginx', wait: 1s, {await: endpoints nginx = 3, within: 2s}]"""
+    scenario = naming(experiment([NGINX], "endpoints nginx > 1", timeline, "faults-hit", duration="1s"), "pod-creation")
+    assert "into `warmUp`" in with_controls(scenario).reason
+    verdict = with_controls(replace(scenario, warm_up=scenario.timeline[:2], timeline=scenario.timeline[2:]))
+    assert (verdict.outcome, verdict.controls[0].outcome) == ("holds", "tested"), verdict.reason
