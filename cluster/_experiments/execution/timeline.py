@@ -63,6 +63,8 @@ class Timeline:
         self._active_faults: list[ActiveFault] = []
         self._tasks: set[asyncio.Task[None]] = set()
         self._repeating: set[asyncio.Task[None]] = set()
+        self._background: dict[str, asyncio.Task[None]] = {}
+        """Maps the name of an entry to the task that last carried it out in the background."""
         self._began = 0.0
         self.before_first_fault: Callable[[], Awaitable[None]] | None = None
         self.abort: Callable[[], None] | None = None
@@ -130,7 +132,7 @@ class Timeline:
             ends = step.repeat > 0 or step.until is not None
             self._spawn(self._repeat(step, path), self._tasks if ends else self._repeating, path)
         elif step.action in BACKGROUND_ACTIONS:
-            self._spawn(self._run_once(step, path), self._tasks, path)
+            self._background[step.name] = self._spawn(self._run_once(step, path), self._tasks, path)
         else:
             await self._run_once(step, path)
 
@@ -163,10 +165,13 @@ class Timeline:
             await self._run_once(step, f"{path}#{count}")
             count += 1
 
-    def _spawn(self, coroutine: Coroutine[Any, Any, None], group: set[asyncio.Task[None]], path: str) -> None:
+    def _spawn(
+        self, coroutine: Coroutine[Any, Any, None], group: set[asyncio.Task[None]], path: str
+    ) -> asyncio.Task[None]:
         task = asyncio.get_running_loop().create_task(coroutine, name=path)
         group.add(task)
         task.add_done_callback(lambda done: self._on_done(done, group))
+        return task
 
     def _on_done(self, task: asyncio.Task[None], group: set[asyncio.Task[None]]) -> None:
         group.discard(task)
@@ -370,6 +375,8 @@ class Timeline:
 
     async def _heal(self, step: Step) -> None:
         name = str(step.args.get("name") or "")
+        if name and (task := self._background.get(name)) and not task.done():
+            await asyncio.wait([task])  # a slow action has nothing to undo until it has been carried out
         chosen = [fault for fault in self._active_faults if not name or name == fault.entry]
         if name and not chosen:
             known = ", ".join(dict.fromkeys(fault.entry for fault in self._active_faults if fault.entry)) or "none"

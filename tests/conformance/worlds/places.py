@@ -37,9 +37,9 @@ def _entry_of(number, step):
     if not isinstance(step, Begin):
         return {"say": str(number)}
     spec = ACTIONS[next(iter(step.entry))]
-    # A cluster's methods return only when a slow action is done, and `heal` does not find a drain before that.
-    entry = step.entry | ({"blocking": True} if spec.is_slow else {})
-    return entry | ({"name": step.name} if spec.reversible else {})
+    if spec.reversible:
+        return step.entry | {"name": step.name}
+    return step.entry | ({"blocking": True} if spec.is_slow else {})
 
 
 def _scenario(steps, masters):

@@ -172,6 +172,15 @@ def test_other_actions_are_undone_when_the_run_is_interrupted(action: str) -> No
     assert run.meta.problem == "it was interrupted"
 
 
+@pytest.mark.parametrize(("action", "args", "shape"), [("drain", *ONCE["drain"]), ("alarm", {}, STORE)])
+def test_heal_waits_for_the_slow_action_that_it_names(action, args, shape):
+    steps = step(action, args, name="slow", after=1.0), step("heal", {"name": "slow"}), step("wait", {"for": 1.0})
+    run = simulated(make_scenario(*steps, shape=shape))
+    (strike,) = strikes(run, action)
+    assert strike.until < run.meta.phases["timeline"][1] - 0.9
+    assert [moment.text for moment in run.moments if moment.outcome == "unknown"] == []
+
+
 def test_resume_and_poweron_undo_earlier_faults() -> None:
     run = simulated(
         make_scenario(
