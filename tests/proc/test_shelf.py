@@ -20,12 +20,6 @@ ONE_POD = ("redis/weak", "postgres/weak")
 """The first run of their hunts records the volume, so the check fails in one of its crash states."""
 
 
-@pytest.fixture(autouse=True)
-def patience(monkeypatch):
-    """Lets a command take nearly all of a test's ten minutes. The harness would end a hunt after four."""
-    monkeypatch.setattr(harness, "PATIENCE", 280)
-
-
 @pytest.mark.parametrize(("name", "check"), WEAKNESSES.items())
 def test_a_weak_setting_shows_its_published_weakness(tmp_path, name, check):
     load_images(tmp_path, f"real/{name}")

@@ -8,15 +8,15 @@ import pytest
 from cluster._world.proc.volumes.servers import unavailable
 from tests.proc import harness
 
-pytestmark = [pytest.mark.proc, pytest.mark.soak, pytest.mark.usefixtures("own_network")]
+pytestmark = [pytest.mark.proc, pytest.mark.soak, pytest.mark.timeout(1860), pytest.mark.usefixtures("own_network")]
 PROGRAM = Path(__file__).with_name("small_raft.py")
 FAULTS = {"voter-cut", "acknowledger-cut", "cut-in-a-write", "sync-dropped"}
 
 
 @pytest.fixture(autouse=True)
 def _patience(monkeypatch):
-    """A hunt may need all of its 30 runs, and the harness would end it after four minutes."""
-    monkeypatch.setattr(harness, "PATIENCE", 900)
+    """A hunt may need all of its 30 runs, and the harness would end it after nine minutes."""
+    monkeypatch.setattr(harness, "COMMAND_PATIENCE", 1800)
 
 
 def hunt(folder, bug, faults, seeds, status):
