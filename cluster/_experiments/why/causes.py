@@ -16,10 +16,11 @@ from cluster._experiments.why.change_index import Write, kind_of, name_of
 from cluster._experiments.why.decision_index import STORE, TAKEOVERS, Noted
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.indexes import Indexes
-from cluster._experiments.why.obstacles import LEADERS_MESSAGES, Hits, Obstacle, Span, instant
+from cluster._experiments.why.obstacles import BRIEF, LEADERS_MESSAGES, Hits, Obstacle, Span, instant
 from cluster._experiments.why.processes import Downtime, component_of, kubelet_of
 from cluster._experiments.why.words import busy_machine_text, change_text, hit_text, is_alarm, title
 from cluster._world.cpu.shortage import SHORT
+from cluster._world.decisions.failed_requests import FAILING
 from cluster._world.decisions.overload import QUOTA
 from cluster._world.decisions.own_words import is_own
 from cluster._world.decisions.values import Awaited, Counted, Earlier, Received, Saw, Silence, Started, Struck, Trigger
@@ -261,8 +262,12 @@ class Causes:
     def _silent(self, noted: Noted, silence: Silence, span: Span | None) -> list[Obstacle]:
         """A wait may outlast its obstacle, and then what began it is still its cause."""
         obstacles, first = self.indexes.obstacles, Span(noted.time - silence.seconds, noted.time)
+        symptoms = noted.decision.facts["servers"] if noted.decision.rule == FAILING.rule else {}
+        if symptoms.get(silence.peer) == "leaderless":
+            # That answer comes at once, and beside it the least delay would count as long.
+            silence = silence._replace(seconds=max(silence.seconds, BRIEF))
         if span is not None:
-            since = max(first.since, min(span.since, span.until - silence.seconds))
+            since = max(first.since, min(span.since, span.until - first.seconds))
             if found := obstacles.behind(noted.host, silence, Span(since, span.until)):
                 return found
         return obstacles.behind(noted.host, silence, first)

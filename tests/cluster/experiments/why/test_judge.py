@@ -43,3 +43,9 @@ def test_the_harmless_faults_alone_cause_nothing(number):
 def test_a_lost_message_neither_hides_a_cause_nor_becomes_one(number):
     judged = judge.judge(number)
     assert judge.meets_the_bar(judged), judge.misses(judged)
+
+
+def test_a_slightly_slow_disk_is_not_why_a_restarted_member_has_no_leader():
+    judged = judge.judge(172)
+    assert "node/worker-3" in [each.reaction.subject for each in judged]
+    assert not any(each.blames_harmless for each in judged), judge.misses(judged)
