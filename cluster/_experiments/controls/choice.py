@@ -20,7 +20,7 @@ from cluster._experiments.scenario.variants import applied
 def of_variant(variant: Variant) -> Control:
     name = variant.name
     words = f"with the variant {name}", f"what {name} breaks"
-    return Control(f"variant-{name}", *words, partial(applied, variant), variant.checks)
+    return Control(f"variant-{name}", *words, partial(applied, variant), variant.checks, is_variant=True)
 
 
 def of_named_mechanisms(run: Run) -> list[Control]:

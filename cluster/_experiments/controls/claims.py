@@ -31,16 +31,16 @@ class Claim:
     finding: Finding
     number: int | None = None
 
-    def finding_in(self, run: Run, verdict: Verdict) -> Finding:
+    def finding_in(self, run: Run, verdict: Verdict, *, at_any_time: bool = False) -> Finding:
         """Returns what the claim says in a control run. One that expects a violation fails if there is none."""
         if self.number is None:
             return _finding_of_await(self.check.options["step"], run)
         finding = verdict.results[self.number].finding
         if self.check.expect == "violated":
             return replace(finding, outcome=_OPPOSITE[finding.outcome])
-        if finding.outcome == "violated" and not _belongs_to_faults(finding, self.check, run):
-            return Finding(self.name, "unknown", f"it failed only outside the time of the faults: {finding.summary}")
-        return finding
+        if finding.outcome != "violated" or at_any_time or _belongs_to_faults(finding, self.check, run):
+            return finding
+        return Finding(self.name, "unknown", f"this failure lies outside the time of the faults: {finding.summary}")
 
 
 def _belongs_to_faults(finding: Finding, spec: CheckSpec, run: Run) -> bool:

@@ -23,6 +23,8 @@ class Control:
     tests: str
     apply: Callable[[Scenario], Scenario] = field(compare=False)
     checks: tuple[str, ...] = ()
+    is_variant: bool = False
+    """It is the user's broken program, which may fail at any time. A check shows only its first failure."""
 
     def folder(self, seed: int) -> str:
         """Returns where its run is recorded, relative to the experiment's folder."""

@@ -145,7 +145,7 @@ class ControlJudge:
         if verdict.could_not_start:
             is_off_too_soon = control.key in MECHANISMS and "timeline" in run.meta.phases
             return self._all_unknown(f"{verdict.reason}; {_USE_WARM_UP}" if is_off_too_soon else verdict.reason)
-        found = {claim.name: claim.finding_in(run, verdict) for claim in self._claims}
+        found = {claim.name: claim.finding_in(run, verdict, at_any_time=control.is_variant) for claim in self._claims}
         if run.meta.complete:
             return found
         failed = {name: finding for name, finding in found.items() if finding.outcome == "violated"}

@@ -151,6 +151,18 @@ def test_only_a_failure_in_the_time_of_the_faults_vouches(check, fault, shown, s
     assert claim.finding_in(run(operations=[shown], strikes=[fault]), verdict).outcome == said
 
 
+@pytest.mark.parametrize(
+    ("control", "counts"), [(choice.of_variant(Variant("mine")), True), (CONTROLS["quorums"], False)]
+)
+def test_only_a_users_variant_may_fail_before_the_faults(control, counts):
+    finding = Finding("linearizable", "violated", "its summary", evidence={"operations": [0]})
+    claim = Claim(finding.check, CheckSpec("", finding.check), finding, 0)
+    early = run(operations=[read(1, 1, 1.1)], strikes=[cut(4, 6)])
+    judge = judging.ControlJudge([claim], early, lambda *_: (early, Verdict("violated", "", (CheckResult(finding),))))
+    judge.demand(control, of_each=())
+    assert (not judge.unmet) == counts
+
+
 def test_the_unused_mechanisms_of_an_earlier_release_are_kept():
     data = to_data(verdict_with("++")) | {"unused": [{"key": "syncs", "name": "syncs", "reason": "it had no work"}]}
     assert to_data(judging.with_controls_of(from_data(data), verdict_with("++"))) == data
