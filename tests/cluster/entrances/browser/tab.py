@@ -11,6 +11,7 @@ from cluster._entrances.browser.worker_loop import WorkerLoop
 from cluster._world.in_process import IN_PROCESS
 
 PATIENCE = 40
+"""Seconds of CPU, since this lane gives way to others. pytest's `timeout` ends a wait that uses none."""
 
 
 class Tab:
@@ -22,9 +23,9 @@ class Tab:
         return Page(release, self._loop.is_idle, lambda text: self.state.update(json.loads(text)))
 
     def until(self, holds):
-        end = time.monotonic() + PATIENCE
+        end = time.process_time() + PATIENCE
         while not holds():
-            assert time.monotonic() < end, self.state.get("transcript")
+            assert time.process_time() < end, self.state.get("transcript")
             self._loop.run_for_a_moment()
 
     def _finish(self, task):
