@@ -24,7 +24,7 @@ class Control:
     apply: Callable[[Scenario], Scenario] = field(compare=False)
     checks: tuple[str, ...] = ()
     is_variant: bool = False
-    """It is the user's broken program, which may fail at any time. A check shows only its first failure."""
+    """A user's variant is broken from the start, so its failures count at any time."""
 
     def folder(self, seed: int) -> str:
         """Returns where its run is recorded, relative to the experiment's folder."""
