@@ -53,7 +53,7 @@ class Batch:
     def pytest_runtest_logreport(self, report):
         self._reports.append(report)
         if report.failed:  # pytest would say why only when the file has ended, which can take an hour
-            print(f"\n{report.nodeid} has failed:\n{report.longreptext}", flush=True)
+            print(f"\n{report.nodeid} has failed:\n{report.longreprtext}", flush=True)
 
     def pytest_runtest_logfinish(self, nodeid):
         """Records a test after its teardown, which can fail too. An interrupted test has no outcome."""

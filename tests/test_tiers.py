@@ -114,6 +114,7 @@ def test_the_soak_goes_on_with_what_has_not_passed(project):
     status, ran, text = soak()
     assert (status, ran) == (130, "abc"), text
     assert "not run: 2 in tests/test_long.py\nOf 4 tests: 1 passed, 1 failed, 0 skipped, 2 not run." in text
+    assert "test_b has failed" in (project / "build/soak/test_long-pure.log").read_text()
     (project / "stop").unlink()
     assert soak()[:2] == (1, "bcd")
     (project / "broken").unlink()
