@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
@@ -22,8 +23,19 @@ def source() -> str:
     root = Path(__file__).parents[3]
     digest = hashlib.blake2b(digest_size=8)
     for package in ("cluster", "nodes", "store"):
-        for path in sorted((root / package).rglob("*.py")):
-            if not any(path.is_relative_to(root / each) for each in _ONLY_IN_A_WHEEL):
-                digest.update(str(path.relative_to(root)).encode())
-                digest.update(path.read_bytes().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
+        for name, path in _modules(root / package, package):
+            digest.update(name.encode())
+            digest.update(path.read_bytes().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
     return digest.hexdigest()
+
+
+def _modules(folder: Path, prefix: str) -> Iterator[tuple[str, Path]]:
+    """Yields each file with its relative name, in order. `rglob` and `relative_to` cost as much as the digest."""
+    for path in sorted(folder.iterdir(), key=lambda path: path.name):
+        name = f"{prefix}/{path.name}"
+        if path.name == "__pycache__" or name in _ONLY_IN_A_WHEEL:
+            continue
+        if name.endswith(".py"):
+            yield name, path
+        elif path.is_dir() and not path.is_symlink():
+            yield from _modules(path, name)
