@@ -177,8 +177,9 @@ def _written(data: bytes) -> int:
     """Returns the length without the zeros at the end. Unlike `rstrip`, it does not copy the whole segment."""
     for end in range(len(data), 0, -_WINDOW):
         start = max(0, end - _WINDOW)
-        if rest := data[start:end].rstrip(b"\0"):
-            return start + len(rest)
+        window = data[start:end]
+        if window != bytes(end - start):  # `rstrip` looks at each zero by itself
+            return start + len(window.rstrip(b"\0"))
     return 0
 
 

@@ -42,6 +42,14 @@ def test_what_was_written_is_read(payloads: list[bytes], reserved: int) -> None:
         assert (payloads_of(scan), scan.size, scan.torn) == (payloads, len(data), 0)
 
 
+@pytest.mark.parametrize("reserved", [65_535, 65_536, 65_537, 200_000])
+def test_a_torn_record_is_measured_before_a_long_run_of_zeros(reserved: int) -> None:
+    data, starts = segment([b"first", b"second"])
+    torn = data[: data.index(b"second") + 3]
+    scan = wal_format.scan(NAME, torn + bytes(reserved), last=True)
+    assert (payloads_of(scan), scan.torn) == ([b"first"], len(torn) - starts[2])
+
+
 @pytest.mark.parametrize("reserved", [0, 1, 700])
 def test_a_crash_at_every_byte_leaves_whole_records(reserved: int) -> None:
     data, starts = segment(PAYLOADS)
