@@ -13,6 +13,11 @@ from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_ui import MARKUP, Tab
 
 pytestmark = pytest.mark.proc
+LESSONS = {
+    "partition": ("three timers", "has won", "has overwritten"),
+    "lost-node": ("still calls it Ready", "stays Terminating", "stays empty"),
+    "daemonset": ("How many pods", "leaves out worker-1", "has got its pod"),
+}
 
 
 @pytest.fixture(scope="module")
@@ -46,22 +51,27 @@ def test_a_folder_with_other_files_is_refused(tmp_path):
     assert "has other files" in Shell(tmp_path).run("ui", "--static", ".", status=2)
 
 
-def test_the_lessons_can_be_clicked_through_and_tried_otherwise(tab):
-    lessons = {
-        "partition": ("three timers", "has won", "has overwritten"),
-        "lost-node": ("still calls it Ready", "stays Terminating", "stays empty"),
-        "daemonset": ("How many pods", "leaves out worker-1", "has got its pod"),
-    }
-    for name, (first, second, last) in lessons.items():
-        tab.press(f"#lesson-{name}")
-        tab.sees("#said", first)
-        tab.type("#lesson input", MARKUP)
-        tab.press("#go-on")
-        tab.type("#time-speed", "max")
-        tab.sees("#said", second)
-        tab.sees("#lesson bdi", MARKUP)
-        tab.press("#go-on")
-        tab.sees("#said", last)
+def click_through(tab, lesson):
+    first, second, last = LESSONS[lesson]
+    tab.press(f"#lesson-{lesson}")
+    tab.sees("#said", first)
+    tab.type("#lesson input", MARKUP)
+    tab.press("#go-on")
+    tab.type("#time-speed", "max")
+    tab.sees("#said", second)
+    tab.sees("#lesson bdi", MARKUP)
+    tab.press("#go-on")
+    tab.sees("#said", last)
+
+
+@pytest.mark.soak  # tests/cluster/entrances/browser/test_page.py plays each lesson without a browser
+def test_all_lessons_can_be_clicked_through_one_after_another(tab):
+    for lesson in LESSONS:
+        click_through(tab, lesson)
+
+
+def test_a_lesson_can_be_clicked_through_and_tried_otherwise(tab):
+    click_through(tab, "daemonset")
     tab.press("#otherwise")
     tab.sees("#said", "How many pods")
     enter(tab, "isolate worker-2")
