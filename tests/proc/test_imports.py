@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.slow
 ROOT = Path(__file__).resolve().parents[2]
 FOR_PROCESSES = (
     *("zmq", "uvloop", "aiohttp", "resource", "cryptography", "jwt", "psutil"),
@@ -44,6 +45,7 @@ def needless(loaded):
     return (loaded & {*FOR_PROCESSES, "ctypes"} | of_processes) - {f"cluster._world.proc.{n}" for n in SMALL_PARTS}
 
 
+@pytest.mark.fast
 def test_a_simulated_cluster_starts_without_what_it_does_not_use():
     loaded = loaded_by("import capstan\ncapstan.Cluster.simulated().close()")
     assert "nodes._kubelet.component" in loaded

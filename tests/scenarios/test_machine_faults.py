@@ -179,6 +179,7 @@ SHUTDOWN = {"poweroff": "worker-1", "way": "graceful"}
         ([{"cordon": "worker-0, worker-2", "for": 6}, {**SHUTDOWN, "for": 7}], "violated"),
     ],
 )
+@pytest.mark.slow
 def test_the_check_failover_judges_a_node_that_announces_its_loss(timeline, outcome):
     shape = {"masters": 1, "workers": 3, "kubelet": PERIODS, "objects": ["deployment-spread.yaml"]}
     document = {

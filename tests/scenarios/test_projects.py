@@ -9,6 +9,7 @@ from cluster._entrances.cli.main import main
 from tests.lanes import ROOT
 from tests.proc.transcripts import save_files_of, steps_of
 
+pytestmark = pytest.mark.slow
 PAGE = "docs/course/projects.md"
 
 

@@ -42,6 +42,7 @@ def finding(run: Run, of: Scenario, **meta: Any) -> Finding:
     ("grace", "period", "toleration", "start"),
     [(0.8, 0.1, 0, 0), (5, 0.25, 2, 0), (9, 0.25, 4, 6), (5.5, 5, 1, 0)],
 )
+@pytest.mark.slow
 def test_a_failover_takes_the_predicted_time(grace: float, period: float, toleration: int, start: int) -> None:
     timers = {GRACE: grace, "node-monitor-period": period, TOLERATION: toleration}
     timers |= {"simulated-start-time": start, "pleg-relist-period": 0.1} if start else {}

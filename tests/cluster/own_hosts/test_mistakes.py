@@ -173,6 +173,7 @@ def test_calls_that_no_seed_repeats_are_named_with_their_lines(tmp_path):
     assert result.run.meta.unrepeatable == uses
 
 
+@pytest.mark.slow
 def test_a_seed_repeats_a_program_that_goes_through_sets_in_another_process(tmp_path):
     code = """
     async def run(host):
