@@ -340,6 +340,9 @@ class ControlServer:
             if goal == simulation.next_event() == inf or (simulation.now >= goal and self._step is None):
                 return False
             has_output = self._advance(goal)
+            # Before the next turn, a timer of real time could wake one of these programs ahead of the others.
+            if self._call_timers():
+                break
             is_held = self.pace.waits_until(real) is not None  # as by the answer to `wait-events`
             if has_output or is_held or time.monotonic() > real + TURN:
                 return True

@@ -6,6 +6,7 @@ import time  # noqa: TID251  (the page runs in real time, which a test makes sta
 import pytest
 
 from cluster._entrances.browser.moments import COMMAND, Input, Moment, link_of, read_link
+from cluster._library.simulation.server.control_server import ControlServer
 from tests.cluster.entrances.browser import stories
 from tests.cluster.entrances.browser.tab import opened
 from tests.proc.transcripts import missing_lines, steps_of
@@ -117,8 +118,25 @@ def test_a_link_repeats_a_lesson_on_a_computer_that_stalls(tab, monkeypatch):
         return real() + stalls[0]
 
     monkeypatch.setattr(time, "monotonic", stalling)
-    monkeypatch.setattr("tests.cluster.entrances.browser.tab.PATIENCE", 1000)
     tab.ask("open", text=link)
+    assert tab.time()["digest"] == read_link(link).digest
+
+
+def test_a_stall_just_before_the_timers_of_two_programs_keeps_their_order(tab, monkeypatch):
+    stops = stops_of(tab, "lesson-partition")
+    next(stops), next(stops)
+    link, real, stalls, advance = tab.ask("link")["link"], time.monotonic, [], ControlServer._advance
+
+    def stalling(server, goal):
+        has_output = advance(server, goal)
+        if sum(each.next_timer <= server.simulation.now for each in server.pace.followers.values()) > 1:
+            stalls.append(60)  # every timer of real time is then due
+        return has_output
+
+    monkeypatch.setattr(ControlServer, "_advance", stalling)
+    monkeypatch.setattr(time, "monotonic", lambda: real() + sum(stalls))
+    tab.ask("open", text=link)
+    assert stalls
     assert tab.time()["digest"] == read_link(link).digest
 
 
