@@ -4,7 +4,7 @@ import pytest
 
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
 from cluster._experiments.scenario.actions import ACTIONS
-from tests.conformance.worlds import cases
+from tests.conformance.worlds import cases, messages
 from tests.conformance.worlds.comparison import batches, compare
 
 TABLE = {case.name: case for case in cases.table()}
@@ -38,6 +38,27 @@ def test_every_action_has_a_case():
 def test_faults_of_a_worker_and_overlapping_faults_do_the_same_in_all_places():
     rows = assert_same([*(TABLE[name] for name in SAMPLE), *PAIRS])
     assert [row.words for row in rows] == [{}] * len(rows)
+
+
+def test_every_fault_of_messages_has_a_case_in_each_of_its_variants():
+    for action, spec in messages.actions_on_messages().items():
+        tried = [case.faults[action] for case in messages.CASES if action in case.faults]
+        assert tried, action
+        for name in spec.fields.keys() - {"shape"}:  # a shape only chooses the links
+            assert set(spec.fields[name].choices) <= {fields.get(name) for fields in tried if spec.fields[name].choices}
+
+
+@pytest.mark.parametrize(
+    "place",
+    [
+        pytest.param("a simulated run", marks=pytest.mark.slow),
+        pytest.param("Cluster.simulated", marks=pytest.mark.slow),
+        pytest.param("a run on processes", marks=pytest.mark.proc),
+        pytest.param("a cluster of up", marks=[pytest.mark.proc, pytest.mark.soak]),
+    ],
+)
+def test_the_same_messages_arrive_as_often_and_in_the_same_order(place):
+    assert messages.differences(place) == []
 
 
 @pytest.mark.proc

@@ -109,7 +109,9 @@ class SimHost:
 
 
 class Wire:
-    """One direction between two hosts. Messages arrive in order, as on a TCP connection, unless a fault delays them."""
+    """One direction between two hosts. Messages arrive in the order in which they enter it, as on a TCP connection.
+
+    A message that a fault delays enters it later."""
 
     __slots__ = ("host", "last", "length", "link", "src")
 
@@ -225,11 +227,17 @@ class SimNetwork:
         if not verdict.deliveries:
             self.record((now, lamport, name, boot, DROP, message[2], wire.link.dst, message[4], verdict.rule))
         for delay in verdict.deliveries:
-            when = now + delay + self.travel(wire)
-            if not delay:
-                wire.last = when = max(when, wire.last)
-            self.loop.post(when, message)
+            travel = self.travel(wire)
+            if delay:  # the empty context has no owner, so the message outlasts its sender
+                self.loop.call_at(now + delay, self._enter_wire, wire, message, travel, context=Context())
+            else:
+                self._enter_wire(wire, message, travel)
         return verdict.kill
+
+    def _enter_wire(self, wire: Wire, message: InFlightMessage, travel: float) -> None:
+        """Lets a message travel behind those that are on the wire already, so that only a fault changes their order."""
+        wire.last = max(self.loop.now + travel, wire.last)
+        self.loop.post(wire.last, message)
 
     def travel(self, wire: Wire) -> float:
         if not wire.length:

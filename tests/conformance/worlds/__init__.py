@@ -10,4 +10,6 @@ The places are a run in each world, a cluster of `up`, and `Cluster.simulated`.
     script      the steps of a case, and when the cluster is looked at
     places      carries a script out in each place
     comparison  finds the differences
+
+`messages` has a table of its own, of what arrives under each fault of the network. `message_hosts` sends and counts it.
 """

@@ -1,6 +1,6 @@
 """The bus on ZeroMQ: a ROUTER for incoming messages and a DEALER for each peer, driven through ZMQ_FD.
 
-Faults act on the sending side; partitions also on the receiving side.
+Faults act on the sending side; partitions also on the receiving side, where delayed messages wait too.
 
 The traps of ZMQ_FD: it signals edges (commands, not messages). So a socket must be read until EAGAIN, or read again
 later without a signal. `getsockopt(EVENTS)` and a failed `recv` process commands; a failed `send` may not.
@@ -28,6 +28,7 @@ from cluster._world.proc.journal import Journal
 from cluster._world.proc.platform import IS_LINUX
 from cluster._world.proc.transport.curve_auth import OVERHEAD, CurveAuth, SocketAuth
 from cluster._world.proc.transport.curve_keys import KeyPair
+from cluster._world.proc.transport.delayed_frames import HEAD_BYTES, MARK, DelayedFrames, delayed
 from cluster._world.proc.transport.local_end import LocalEnd
 from cluster._world.proc.transport.network_state import NetworkState, PeerAddress
 from cluster._world.proc.transport.peer_socket import NOBLOCK, QUEUE, SHARED_QUEUE, Outlet, PeerSocket, SharedWay
@@ -94,6 +95,7 @@ class ZmqBus(LocalEnd):
         """`_end_turn` is scheduled: it sends what is posted and calls what is deferred."""
         self._deferred: deque[Callable[[], None]] = deque()
         self._posted: list[tuple[Outlet, bytes, str, int]] = []
+        self._delayed = DelayedFrames(self.loop, network.time, self._decode)
         if carrier is not None:
             return
         self._router = self._bind(network.peers[options.name])
@@ -110,7 +112,7 @@ class ZmqBus(LocalEnd):
         sock: zmq.Socket[bytes] = self.context.socket(zmq.ROUTER)
         sock.setsockopt(zmq.LINGER, 0)
         sock.setsockopt(zmq.RCVHWM, QUEUE)
-        sock.setsockopt(zmq.MAXMSGSIZE, MAX_FRAME + (OVERHEAD if self.keys else 0))
+        sock.setsockopt(zmq.MAXMSGSIZE, MAX_FRAME + HEAD_BYTES + (OVERHEAD if self.keys else 0))
         if self.keys is not None:
             self._socket_auth = self.auth.protect(sock, self.keys, self.network, self.note)
         try:
@@ -188,18 +190,15 @@ class ZmqBus(LocalEnd):
             self.flush()
 
     def _apply_rules(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
-        rules = self.network.rules
-        verdict = rules.verdict(peer_socket.link, kind, len(frame), self.network.time(), self._rng, self.hindrances)
+        rules, now = self.network.rules, self.network.time()
+        verdict = rules.verdict(peer_socket.link, kind, len(frame), now, self._rng, self.hindrances)
         if not verdict.deliveries:
             self.lost(kind, peer_socket.link.dst, id, verdict.rule)
             if any(isinstance(rule, Corrupt) and rule.id == verdict.rule for rule in rules.rules):
                 # The first byte is damaged, so that no receiver can take the frame for a good one.
                 self._dispatch(peer_socket, bytes((frame[0] ^ 0xFF,)) + frame[1:], kind, id)
         for delay in verdict.deliveries:
-            if delay > 0:
-                self.loop.call_later(delay, self._dispatch, peer_socket, frame, kind, id)
-            else:
-                self._dispatch(peer_socket, frame, kind, id)
+            self._dispatch(peer_socket, delayed(frame, now + delay) if delay > 0 else frame, kind, id)
         if verdict.kill:
             self._kill_self(verdict.kill)
 
@@ -218,14 +217,10 @@ class ZmqBus(LocalEnd):
         os.kill(os.getpid(), signal.SIGKILL)
 
     def _dispatch(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
-        if self._closed:
-            return
         if peer_socket.link.dst == self._name:
             self.loop.call_soon(self._receive, frame)
-        elif self.peer_sockets.get(peer_socket.link.dst) is peer_socket:
-            self._post(peer_socket, frame, kind, id)
         else:
-            self.lost(kind, peer_socket.link.dst, id, "no such host")
+            self._post(peer_socket, frame, kind, id)
 
     def open(self, dst: Address) -> Outlet | None:
         peer = self.network.peers.get(dst)
@@ -321,6 +316,18 @@ class ZmqBus(LocalEnd):
             self._drain()
 
     def _receive(self, frame: bytes) -> None:
+        if not frame.startswith(MARK):
+            if self._delayed.waiting:  # those that are due come first, even if their timer is late
+                self._delayed.release_due()
+            self._decode(frame)
+            return
+        try:
+            self._delayed.add(frame)
+        except WireError as error:
+            self._drop("malformed", str(error))
+            self._resynchronise()
+
+    def _decode(self, frame: bytes) -> None:
         network = self.network
         if network.cell[0] != network.version:
             network.refresh()
@@ -388,6 +395,7 @@ class ZmqBus(LocalEnd):
         if self._closed:
             return
         self._closed = True
+        self._delayed.close()
         self.loop.remove_reader(self._fd)
         for peer_socket in self.peer_sockets.values():
             peer_socket.close()
