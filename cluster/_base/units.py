@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+from itertools import pairwise
 
 from cluster._base.errors import UsageError
 
@@ -39,6 +40,8 @@ def parse_duration(value: str | float, *, signed: bool = False, place: str = "")
     if _PLAIN.fullmatch(bare):
         seconds = float(bare)
     elif _PARTS.fullmatch(bare):
+        if _is_list(bare):
+            raise UsageError(f"{value!r} is not a duration: it is a list of them", place=place, remedy=remedy)
         seconds = sum(float(number) * SECONDS[unit] for number, unit in _PART.findall(bare))
     else:
         raise UsageError(f"{value!r} is not a duration", place=place, remedy=remedy)
@@ -48,6 +51,14 @@ def parse_duration(value: str | float, *, signed: bool = False, place: str = "")
     if seconds > MAX_SECONDS:
         raise UsageError(f"{value!r} is longer than anything here lasts", place=place, remedy=remedy)
     return -seconds if negative else seconds
+
+
+def _is_list(text: str) -> bool:
+    """Returns whether a space in these parts of a duration is followed by a unit that is no smaller, as in "1s 4s"."""
+    for before, after in pairwise(_PART.finditer(text)):
+        if after[0][0].isspace() and SECONDS[after[2]] >= SECONDS[before[2]]:
+            return True
+    return False
 
 
 def parse_share(value: str | float, *, place: str = "") -> float:

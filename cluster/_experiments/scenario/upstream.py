@@ -55,9 +55,9 @@ def check_options(shape: ClusterShape, place: str = "") -> None:
     check_raftos_options(shape.engine, shape.options, place)
     if shape.engine == "etcd":
         check_etcd_options(shape.options, timing_for(shape.profile, shape.timers), place)
-    elif shape.engine not in OWN_KEY_SPACE and (flags := [name for name in STORE_FLAGS if name in shape.options]):
-        text = f"engine {shape.engine} has no option {camel_case(flags[0])!r}"
-        raise UsageError(text, place=place, remedy="leave it out, or use the engine raft")
+    elif shape.options and shape.engine not in OWN_KEY_SPACE:
+        text = f"engine {shape.engine} has no option {camel_case(next(iter(shape.options)))!r}"
+        raise UsageError(text, place=place, remedy="leave it out, since this engine has no options")
 
 
 def check_raftos_options(engine: str, options: Mapping[str, Any], place: str) -> None:

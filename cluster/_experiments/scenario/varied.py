@@ -32,6 +32,7 @@ OPTION = "--vary"
 _EXAMPLE = "such as cluster.workers=2,3,5"
 _NUMBER = re.compile(r"-?\d{1,15}(\.\d+)?([eE][+-]?\d{1,2})?", re.ASCII)
 _RANGE = re.compile(r"\d\w*\.\.\.?\d")
+_QUANTITY = re.compile(r"[+-]?[\d.]+[A-Za-z%]*")
 _UNKNOWN_KEY = "no-field-has-this-name"
 
 
@@ -87,7 +88,19 @@ def parse_field(text: str) -> VariedField:
     except UsageError:
         remedy = "write each as in the file, with commas between them, and put one with special signs in quotes"
         raise UsageError(f"the values of {path} cannot be read", place=OPTION, remedy=remedy) from None
+    for item in items:
+        _refuse_missing_commas(item.text or "", values)
     return _checked(VariedField(path.strip(), tuple(items)))
+
+
+def _refuse_missing_commas(value: str, typed: str) -> None:
+    """Refuses `1s 500ms`, which a scenario would take for one duration. In quotes it is one value."""
+    if f'"{value}"' in typed or f"'{value}'" in typed:
+        return
+    words = value.split()
+    if len(words) > 1 and all(map(_QUANTITY.fullmatch, words)):
+        remedy = f"put commas between the values, as in {','.join(words)}, or quotes around a single one"
+        raise UsageError(f"{value!r} looks like several values", place=OPTION, remedy=remedy)
 
 
 def field_of(path: str, values: Iterable[Any]) -> VariedField:

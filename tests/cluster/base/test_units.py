@@ -26,7 +26,9 @@ def test_a_negative_duration_where_one_makes_sense() -> None:
 
 
 @pytest.mark.parametrize(
-    "text", ["", "abc", "5x", "-1s", "s", "5 sec", "1m 5", "+-5", "--5", "1e3", "999999h", "\u0665s"]
+    "text",
+    ["", "abc", "5x", "-1s", "s", "5 sec", "1m 5", "+-5", "--5", "1e3", "999999h", "\u0665s"]
+    + ["1s 4s 2s", "1s 1s", "500ms 1s", "1m 30s 2m", "1min 1m"],
 )
 def test_what_is_no_duration(text: str) -> None:
     with pytest.raises(

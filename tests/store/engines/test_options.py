@@ -1,0 +1,33 @@
+"""No engine accepts an option and then ignores it."""
+
+import json
+from dataclasses import fields
+from pathlib import Path
+
+import pytest
+
+from cluster._base.config import ALL_STORE_FLAGS, ENGINES, ETCD_OPTIONS, RAFTOS_REPAIRS, REPAIRED_RAFTOS
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.sections import STORE_OPTIONS
+from cluster._experiments.scenario.upstream import camel_case
+from store._raftos.config import Config as RaftosConfig
+from store.config import Config
+
+READ_BY = {
+    "raft": {field.name for field in fields(Config)},
+    REPAIRED_RAFTOS: {field.name for field in fields(RaftosConfig)},
+    "etcd": set(ETCD_OPTIONS),
+}
+"""The options that the members of an engine read. Those of the other engines read none."""
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_an_option_that_the_engine_does_not_read_is_refused(engine):
+    unread = {*STORE_OPTIONS, *RAFTOS_REPAIRS, "write_quorum"} - READ_BY.get(engine, set())
+    for name in sorted(unread):
+        options = {camel_case(name): True if name in ALL_STORE_FLAGS else 2}
+        text = json.dumps({"capstan": 1, "cluster": {"only": "store", "engine": engine, "options": options}})
+        with pytest.raises(UsageError, match=f"has no option '{camel_case(name)}'"):
+            files.parse(text, "options", Path.cwd(), CHECKS, ())
