@@ -25,7 +25,7 @@ from tests import surface
 pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).resolve().parents[1]
-RELEASES = ("bbb46362", "4ea8d34f", "264e5c23", "6f8253fc", "0ca710d", "7bdfb46")
+RELEASES = ("140a2955", "bbb46362", "4ea8d34f", "264e5c23", "6f8253fc", "0ca710d", "7bdfb46")
 """The commits whose modules, names, arguments and commands go on working."""
 PACKAGES = ("cluster", "store", "nodes", "bench", "launch.py")
 
@@ -41,7 +41,7 @@ def sources(release, paths=PACKAGES, suffixes=(".py",)):
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 @pytest.mark.parametrize("release", RELEASES)
 def test_every_module_name_member_and_argument_of_an_earlier_release(release):
-    missing = surface.missing(sources(release, (*PACKAGES, "capstan") if release in RELEASES[:4] else PACKAGES))
+    missing = surface.missing(sources(release, (*PACKAGES, "capstan") if release in RELEASES[:5] else PACKAGES))
     if missing:
         pytest.fail(
             f"{len(missing)} of {release} are missing (see cluster/_legacy/names.py):\n" + "\n".join(missing), False

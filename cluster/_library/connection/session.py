@@ -13,11 +13,11 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal
 
-from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
-from cluster._base.config import UNSAFE_SYSCTLS, ClusterSpec, Etcd, stored_spec
+from cluster._base.config import ClusterSpec, Etcd, stored_spec
 from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.listing import matching
 from cluster._base.program import cluster_command
 from cluster._base.state_folder import STATE as STATE
 from cluster._base.state_search import find_cluster, visible_clusters
@@ -96,7 +96,7 @@ def hides_faults(where: Path) -> bool:
 
 def has_run(path: Path) -> bool:
     """Whether the folder is of a cluster that was started or restored before."""
-    return (path / "boots" / "apiserver-0").exists() or any(path.glob("data/store-*/*"))
+    return (path / "boots" / "apiserver-0").exists() or bool(matching(path, "data/store-*/*"))
 
 
 def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
@@ -141,18 +141,26 @@ def load_members(hub: Path) -> dict[str, ClusterSpec]:
 
 
 def stored_form(spec: ClusterSpec) -> dict[str, Any]:
-    """Returns a spec as plain data. Earlier releases refuse newer keys, so those are left out at their defaults."""
-    left_out = ["pod_network", "member_ranges"] if spec.pod_network == LOOPBACK else []
-    if spec.allowed_unsafe_sysctls == UNSAFE_SYSCTLS:
-        left_out.append("allowed_unsafe_sysctls")
-    if not spec.timers:
-        left_out.append("timers")
-    if not spec.added:
-        left_out.append("added")
-    data = {name: value for name, value in asdict(spec).items() if name not in left_out}
-    if not spec.timing.is_lease_set:
-        del data["timing"]["is_lease_set"]
+    """Returns a spec as plain data.
+
+    An earlier release refuses a key that it does not know. So a key that the first format lacked is left out if
+    `stored_spec` reads the same value without it, and an old cluster that uses nothing new still opens there."""
+    data = asdict(spec)
+    absent = asdict(stored_spec({"profile": spec.profile}, SPEC))
+    for name in _keys_after("store_options", data):
+        if data[name] == absent[name]:
+            del data[name]
+    absent_times = asdict(stored_spec({"profile": spec.profile, "timing": {}}, SPEC).timing)
+    for name in _keys_after("disruption_timeout", data["timing"]):
+        if data["timing"][name] == absent_times[name]:
+            del data["timing"][name]
     return data
+
+
+def _keys_after(last: str, data: dict[str, Any]) -> list[str]:
+    """Returns the fields that were added after the first format, whose last field was `last`."""
+    names = list(data)
+    return names[names.index(last) + 1 :]
 
 
 def save_spec(path: Path, spec: ClusterSpec) -> None:
