@@ -1,7 +1,7 @@
 """Finds whether the real machine's load explains a silence for which the record has no other cause.
 
-It does if the supervisor has measured starvation at that time, and no fault can have had a part. The chains may fail to
-reach a fault that did act, so one that was merely near the silent hosts is enough to leave the question open.
+It does if the supervisor has measured starvation or a standstill at that time, and no fault can have had a part. The
+chains may fail to reach a fault that did act, so one that was merely near the silent hosts leaves the question open.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ _AFTERMATH = 5.0
 class Starved(NamedTuple):
     span: Span
     wait_ratio: float
+    stood_still: float
 
 
 class BusyMachine:
@@ -39,7 +40,7 @@ class BusyMachine:
         for note in notes:
             period = Period(**note[5])
             goes_on = period.goes_on
-            self._periods.append(Starved(Span(period.since, note[0]), period.wait_ratio))
+            self._periods.append(Starved(Span(period.since, note[0]), period.wait_ratio, period.stood_still))
         if goes_on:  # the next note is not due yet, and a starved supervisor writes it late
             last = self._periods[-1]
             self._periods[-1] = last._replace(span=Span(last.span.since, last.span.until + 2 * NOTE_EVERY))

@@ -18,7 +18,7 @@ from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.indexes import Indexes
 from cluster._experiments.why.obstacles import BRIEF, LEADERS_MESSAGES, Hits, Obstacle, Span, instant
 from cluster._experiments.why.processes import Downtime, component_of, kubelet_of
-from cluster._experiments.why.words import busy_machine_text, change_text, hit_text, is_alarm, title
+from cluster._experiments.why.words import busy_machine_text, change_text, hit_text, is_alarm, standstill_text, title
 from cluster._world.cpu.shortage import SHORT
 from cluster._world.decisions.failed_requests import FAILING
 from cluster._world.decisions.overload import QUOTA
@@ -200,9 +200,14 @@ class Causes:
         starved = self.indexes.busy_machine.behind(noted, span.until if span else noted.time)
         if starved is None:
             return []
-        text, facts = busy_machine_text(starved.wait_ratio), {"wait_ratio": starved.wait_ratio}
+        if starved.stood_still:
+            text, facts = standstill_text(starved.stood_still), {"stood_still": starved.stood_still}
+            clause = "your machine stood still"
+        else:
+            text, facts = busy_machine_text(starved.wait_ratio), {"wait_ratio": starved.wait_ratio}
+            clause = "your machine was too busy"
         step = Step(starved.span.since, YOUR_MACHINE, text, STARVED, facts=facts)
-        return [derived(step, origin="machine", clause="your machine was too busy")]
+        return [derived(step, origin="machine", clause=clause)]
 
     def _forgotten_eviction(self, pod: str, at: float) -> list[Link]:
         """A kubelet that restarts during an eviction notes no reason for the pod's end, or blames the program."""

@@ -162,5 +162,9 @@ def busy_machine_text(wait_ratio: float) -> str:
     return f"was too busy: {measurement_text(wait_ratio)}; stop other work, or use `up --profile kubernetes`"
 
 
+def standstill_text(seconds: float) -> str:
+    return f"stood still: {measurement_text(0.0, seconds)}"
+
+
 def hit_text(hit: Hindrance) -> str:
     return _HITS[hit.how].format_map(hit._asdict())

@@ -46,9 +46,11 @@ def failovers_by_starvation(where: Path, evidence: Evidence, since: float) -> It
         if reaction.time < since or reaction.kind == "replaced pod":
             continue
         answer = explainer.explain(reaction.subject, at=reaction.time)
-        if answer.origin == "machine":
+        # A standstill has no ratio, and no warning either: it is over, and there is no load to stop.
+        ratios = [step.facts.get("wait_ratio", 0.0) for step in answer.steps if step.rule == STARVED]
+        if answer.origin == "machine" and any(ratios):
             subjects.append(as_typed(reaction.subject))
-            wait_ratio = max(wait_ratio, *(step.facts["wait_ratio"] for step in answer.steps if step.rule == STARVED))
+            wait_ratio = max(wait_ratio, *ratios)
     if not subjects:
         return
     count = "1 failover" if len(subjects) == 1 else f"{len(subjects)} failovers"

@@ -29,11 +29,13 @@ class StarvationMonitor:
         """The time of the last sample at which the processes counted as starved."""
 
     async def run(self) -> None:
+        loop = asyncio.get_running_loop()
         while True:
+            due = loop.time() + SAMPLE_EVERY  # on the clock of the hosts' timers, which may count a sleep
             await asyncio.sleep(SAMPLE_EVERY)
-            self.sample()
+            self.sample(late=loop.time() - due)
 
-    def sample(self) -> None:
+    def sample(self, late: float = 0.0) -> None:
         before = self._times
         self._times = {pid: times for pid in self._pids() if (times := core_times(pid))}
         ran = waited = 0.0
@@ -42,8 +44,8 @@ class StarvationMonitor:
             ran += times.ran - earlier.ran
             waited += times.waited - earlier.waited
         now = self._time()
-        if period := self._starvation.observe(now, ran, waited):
+        if period := self._starvation.observe(now, ran, waited, late):
             self._page.mark_starved(period.goes_on)
-            self._events.add_to_journal(STARVED, period._asdict())
+            self._events.add_to_journal(STARVED, period.as_note())
         if self._starvation.is_starved:
             self.last_starved = now

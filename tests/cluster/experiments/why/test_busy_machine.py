@@ -18,7 +18,7 @@ from cluster._world.decisions.overload import QUOTA, STORE_FULL
 from cluster._world.decisions.values import Change, Decision, Earlier, Silence, Started, record
 from cluster._world.journal import Record, frame
 from cluster._world.proc.reason_files import ReasonFile, last_mention
-from cluster._world.starvation import STARVED, Period
+from cluster._world.starvation import STARVED, Period, Starvation
 
 MACHINES = {
     **{f"{part}-{i}": f"master-{i}" for part in ("store", "apiserver", "scheduler") for i in range(3)},
@@ -142,6 +142,21 @@ def test_the_members_of_a_federation_share_the_machine() -> None:
     notes = Failovers().starved(95, 105).notes
     in_east = [note if note[4] == STARVED else (*note[:2], f"east.{note[2]}", *note[3:]) for note in notes]
     assert Explainer(evidence_of_world(in_east, MACHINES, 110, "east")).explain(SCHEDULER).origin == "machine"
+
+
+@pytest.mark.parametrize("subject", SUBJECTS)
+def test_a_failover_after_a_standstill_is_the_machines_and_needs_no_warning(subject: str, tmp_path: Path) -> None:
+    story = Failovers()
+    period = Starvation(94.5).observe(100.01, ran=0.02, waited=0.01, late=5.01)
+    story.notes.append((100.01, 0, "supervisor", 1, STARVED, period.as_note()))
+    answer = story.why(subject)
+    assert answer.headline.endswith(" because your machine stood still.")
+    assert "did not run for at least 5 s" in answer.steps[0].text
+    assert list(failovers_by_starvation(tmp_path, story.evidence(), since=50)) == []
+
+
+def test_a_sample_that_is_late_while_the_processes_work_shows_no_standstill() -> None:
+    assert Starvation(0).observe(1.5, ran=0.9, waited=0.8, late=1.0) is None
 
 
 def test_doctor_sums_up_the_recent_failovers_that_the_machine_has_caused(tmp_path: Path) -> None:
