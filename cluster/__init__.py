@@ -22,11 +22,11 @@ says which part may import which.
 """
 
 from cluster._base import compiled, windows
-from cluster._base.compiled import dataclass_methods, source_finder
+from cluster._base.compiled import dataclass_methods
 from cluster._legacy.finder import install
 
-source_finder.install()
 install(__name__)
-dataclass_methods.defer()
+if dataclass_methods.is_own_program():
+    dataclass_methods.defer()
 compiled.select(compiled.PLAIN)
 windows.refuse_submodules()

@@ -3,6 +3,8 @@
 Before Python 3.13, `dataclasses` compiles up to six pieces of source for each class, which was a third of the time of
 our imports. A run calls about one in ten of these methods. The standard library still writes and compiles each of them,
 only later, and the dataclasses of other packages are left alone.
+
+This replaces private functions of `dataclasses`, so only Capstan's own processes do it, and never a user's program.
 """
 
 from __future__ import annotations
@@ -75,11 +77,18 @@ def _process(process: Callable[..., type], cls: type, *args: Any, **options: Any
     return cls
 
 
+def is_own_program() -> bool:
+    """Returns whether Python is importing a module of a wing to run it, as for `python -m cluster._world.proc`."""
+    if sys.argv[:1] != ["-m"]:  # Python puts the module's file there once it has found it
+        return False
+    return sys.orig_argv[-len(sys.argv)].startswith(("cluster._", "nodes._"))
+
+
 def defer() -> None:
     """Takes effect for the classes that are defined afterwards."""
+    names = vars(dataclasses)
     # These releases get only security fixes, so their private functions stay as they are.
-    if sys.version_info < (3, 13):
-        names = vars(dataclasses)
+    if sys.version_info < (3, 13) and not isinstance(names["_create_fn"], partial):
         names["_create_fn"] = partial(_create_later, names["_create_fn"])
         names["_init_fn"] = partial(_write_later, "__init__", names["_init_fn"])
         names["_repr_fn"] = partial(_write_later, "__repr__", names["_repr_fn"])

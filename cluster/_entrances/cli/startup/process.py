@@ -9,22 +9,19 @@ from __future__ import annotations
 import gc
 import os
 import shlex
-import shutil
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NoReturn
 
 from cluster._base import compiled
-from cluster._base.program import TYPED_VARIABLE, called_as, split_folder, typed_name
+from cluster._base.program import TYPED_VARIABLE, called_as, split_folder, typed_name, typed_python
 
 
 def remember_typed_name() -> None:
     """Lets hints begin with the words that have started the launch script, such as `python3 launch.py`."""
     python, *script = sys.orig_argv[: len(sys.orig_argv) - len(sys.argv) + 1]
-    if shutil.which(os.path.basename(python)) == python:  # pyenv and its like put a path in place of the typed word
-        python = os.path.basename(python)
-    called_as(os.environ.pop(TYPED_VARIABLE, "") or shlex.join((python, *script)))
+    called_as(os.environ.pop(TYPED_VARIABLE, "") or shlex.join((typed_python(python), *script)))
 
 
 def restart(*options: str, python: str = sys.executable) -> NoReturn:
@@ -64,6 +61,9 @@ def run_command(args: list[str], raises_import_errors: bool = False) -> NoReturn
         if compiled.in_use():
             restart()
     compiled.select(compiled.COMPILED)
+    from cluster._base.compiled import dataclass_methods
+
+    dataclass_methods.defer()
     try:
         with _fork_server_ahead(words):
             from cluster._entrances.cli.main import main
