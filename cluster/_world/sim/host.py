@@ -24,6 +24,7 @@ from cluster._world.raft_summary import SUMMARY_FIELDS, raft_summary
 from cluster._world.refusals import Refusals
 from cluster._world.ruleset import RuleSet
 from cluster._world.sim.disk import DiskState, SimDisk
+from cluster._world.sim.in_flight import bytes_by_sender
 from cluster._world.sim.loop import SimLoop
 from cluster._world.sim.owner import Owner
 from cluster._world.sim.schedule import Schedule
@@ -238,6 +239,10 @@ class SimNetwork:
         """Lets a message travel behind those that are on the wire already, so that only a fault changes their order."""
         wire.last = max(self.loop.now + travel, wire.last)
         self.loop.post(wire.last, message)
+
+    def in_flight(self) -> Mapping[Address, int]:
+        waiting = [message for host in self.hosts.values() for message in host.waiting]
+        return bytes_by_sender(self.loop.heap, waiting, self._enter_wire)
 
     def travel(self, wire: Wire) -> float:
         if not wire.length:
@@ -489,6 +494,7 @@ def make_host(
         power=power,
         cut_from=cut_from,
         names=lambda: network.hosts,
+        in_flight=network.in_flight,
         has_faults=lambda: bool(network.rules.rules),
         has_selective_faults=network.rules.has_selective,
         unpack_shared=network.unpack_shared,

@@ -15,6 +15,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from heapq import heappop, heappush
 from random import Random
 from typing import Any
 
@@ -95,6 +96,9 @@ class ZmqBus(LocalEnd):
         """`_end_turn` is scheduled: it sends what is posted and calls what is deferred."""
         self._deferred: deque[Callable[[], None]] = deque()
         self._posted: list[tuple[Outlet, bytes, str, int]] = []
+        self._to_itself: deque[bytes] = deque()
+        self._sent_delayed: list[tuple[float, int]] = []
+        """A heap of the time and the size of each frame of this host that its receiver keeps until then."""
         self._delayed = DelayedFrames(self.loop, network.time, self._decode)
         if carrier is not None:
             return
@@ -155,10 +159,25 @@ class ZmqBus(LocalEnd):
         elif network.rules.rules:
             self._apply_rules(peer_socket, frame, kind, id)
         elif dst == self._name:
-            self.loop.call_soon(self._receive, frame)
+            self._send_to_itself(frame)
         else:
             self._post(peer_socket, frame, kind, id)
         return id
+
+    def _send_to_itself(self, frame: bytes) -> None:
+        self._to_itself.append(frame)
+        self.loop.call_soon(lambda: self._receive(self._to_itself.popleft()))
+
+    def in_flight(self) -> dict[Address, int]:
+        self._forget_delayed(self.network.time())
+        total = sum(size for _, size in self._sent_delayed) + sum(map(len, self._to_itself))
+        total += sum(len(frame) for _, frame, _, _ in self._posted)
+        total += sum(way.unsent_bytes() for way in self.peer_sockets.values() if isinstance(way, PeerSocket))
+        return {self._name: total}
+
+    def _forget_delayed(self, now: float) -> None:
+        while self._sent_delayed and self._sent_delayed[0][0] <= now:
+            heappop(self._sent_delayed)
 
     def _post(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
         """Send at the end of this turn, or of this batch of deliveries. One by one, each message would wake the
@@ -197,7 +216,10 @@ class ZmqBus(LocalEnd):
             if any(isinstance(rule, Corrupt) and rule.id == verdict.rule for rule in rules.rules):
                 # The first byte is damaged, so that no receiver can take the frame for a good one.
                 self._dispatch(peer_socket, bytes((frame[0] ^ 0xFF,)) + frame[1:], kind, id)
+        self._forget_delayed(now)
         for delay in verdict.deliveries:
+            if delay > 0:
+                heappush(self._sent_delayed, (now + delay, len(frame)))
             self._dispatch(peer_socket, delayed(frame, now + delay) if delay > 0 else frame, kind, id)
         if verdict.kill:
             self._kill_self(verdict.kill)
@@ -218,7 +240,7 @@ class ZmqBus(LocalEnd):
 
     def _dispatch(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
         if peer_socket.link.dst == self._name:
-            self.loop.call_soon(self._receive, frame)
+            self._send_to_itself(frame)
         else:
             self._post(peer_socket, frame, kind, id)
 
