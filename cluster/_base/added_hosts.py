@@ -14,7 +14,12 @@ from cluster._base.errors import UsageError
 HOSTS = "hosts"
 """The value of `only` for a cluster that has nothing but added hosts."""
 PRINTED = "printed"
-"""The event of the journal that has the `text` of a `print` in the user's code."""
+"""The event of the journal that has the `text` of a `print` or of `logging` in the user's code."""
+TRACEBACK = "traceback"
+"""The event that has the `text` of the traceback of an exception that the user's code has not caught."""
+TASK_ENDED = "task-ended"
+"""The event that has the `error` which has ended a task but not its host, and that error's `place`."""
+LOGGED = (PRINTED, TRACEBACK, TASK_ENDED)
 MOST_HOSTS = 200
 """Each is a process, and each machine of their own takes one of 255 addresses."""
 FIELDS = ("run", "at", "count", "args")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import builtins
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from copy import deepcopy
 from typing import Any
 
@@ -23,7 +23,8 @@ _BY_NAME = index_by_name(KINDS.values())
 class Api:
     """Objects are dicts as in a manifest, and a kind is written as for kubectl. A refusal raises StatusError."""
 
-    def __init__(self, client: Client, timing: Timing) -> None:
+    def __init__(self, client: Client, timing: Timing, count_write: Callable[[int], None]) -> None:
+        self._count_write = count_write
         self._client = client
         self._timing = timing
 
@@ -41,10 +42,12 @@ class Api:
         return [*(await self._client.list(_kind(kind), namespace, labels=labels))["items"]]
 
     async def create(self, obj: Object) -> Object:
+        self._count_write(len(repr(obj)))
         return await self._client.create(obj)
 
     async def update(self, obj: Object, *, status: bool = False) -> Object:
         """Replaces the object, or only its `status`. It fails with a Conflict if the object has changed meanwhile."""
+        self._count_write(len(repr(obj)))
         return await self._client.update(obj, subresource="status" if status else "")
 
     async def delete(self, kind: str, name: str, namespace: str = "default") -> Object:

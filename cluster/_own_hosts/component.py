@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-import builtins
-import io
+import traceback
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
-from cluster._base.added_hosts import PRINTED, AddedHosts
+from cluster._base.added_hosts import PRINTED, TASK_ENDED, TRACEBACK, AddedHosts
 from cluster._base.errors import StatusError
 from cluster._base.printable import printable
-from cluster._own_hosts import face
+from cluster._own_hosts import face, watchdog
 from cluster._own_hosts.guard import Guard
+from cluster._own_hosts.limits import Piles
 from cluster._own_hosts.loading import Program
 from cluster._world.host import Host
 
@@ -32,38 +33,68 @@ def check_files(added: Mapping[str, AddedHosts]) -> None:
     """Executes the files without a host, so that a mistake shows before anything is started. Raises UsageError."""
     for hosts in added.values():
         guard = Guard(float, lambda error: None)
-        Program(hosts.file, guard, lambda *values, **options: None).function(hosts.function, hosts.args)
+        program = Program(hosts.file, guard, lambda text: None, float)
+        watchdog.load(guard, partial(program.function, hosts.function, hosts.args))
 
 
 async def run(host: Host, config: Config) -> None:
     """Ends only with an OwnCodeError. After the function has returned, its tasks go on."""
-    failure: asyncio.Future[BaseException] = asyncio.get_running_loop().create_future()
+    await _Boot(host, config).run()
 
-    def fail(error: BaseException) -> None:
-        if not failure.done():
-            failure.set_result(error)
 
-    def failed_in_background(error: BaseException) -> None:
-        # A program that asks several peers at once leaves the calls alone that come after its quorum.
-        if isinstance(error, TimeoutError | StatusError):
-            show(f"a task has ended: {program.mistake(error)}")
-        else:
-            fail(error)
+class _Boot:
+    """Runs the user's function once, and writes what it prints and what goes wrong to the host's journal."""
 
-    def show(*values: object, file: Any = None, flush: bool = False, **options: Any) -> None:
-        guard.count_output()
-        text = io.StringIO()
-        builtins.print(*values, file=text, **options)
-        host.note(PRINTED, {"text": printable(text.getvalue().removesuffix("\n")[:_LONGEST_LINE])})
+    def __init__(self, host: Host, config: Config) -> None:
+        self._host, self._config = host, config
+        self._failure: asyncio.Future[BaseException] = asyncio.get_running_loop().create_future()
+        self._guard = Guard(host.clock.monotonic, self._failed_in_background)
+        self._piles = Piles(host, self._guard, len(config.around.hosts))
+        self._guard.on_tasks = self._piles.set_tasks
+        self._program = Program(config.file, self._guard, self._print, host.clock.now)
+        self._places_of_ended_tasks: set[str] = set()
 
-    async def call() -> None:
+    async def run(self) -> None:
+        watchdog.watch(self._guard, self._host.name, self._config.args)
+        self._guard.watch_task(asyncio.create_task(self._call()))
+        error = await self._failure
+        self._note_traceback(error)
+        raise self._program.mistake(error)
+
+    async def _call(self) -> None:
         try:
-            function = program.function(config.function, config.args)
-            await function(face.Host(host, config.around, guard, fail))
+            function = self._program.function(self._config.function, self._config.args)
+            await function(face.Host(self._host, self._config.around, self._guard, self._piles))
         except (Exception, SystemExit) as error:
-            fail(error)
+            self._fail(error)
+        except asyncio.CancelledError as error:
+            task = asyncio.current_task()
+            if task is None or task.cancelling():
+                raise
+            self._fail(error)  # it has awaited a task that was cancelled, and would end without a word
 
-    guard = Guard(host.clock.monotonic, failed_in_background)
-    program = Program(config.file, guard, show)
-    guard.watch_task(asyncio.create_task(call()))
-    raise program.mistake(await failure)
+    def _fail(self, error: BaseException) -> None:
+        if isinstance(error, MemoryError):  # the report needs memory too
+            traceback.clear_frames(error.__traceback__)
+            self._program.forget_globals()
+        if not self._failure.done():
+            self._failure.set_result(error)
+
+    def _failed_in_background(self, error: BaseException) -> None:
+        # A program that asks several peers at once leaves the calls alone that come after its quorum.
+        if not isinstance(error, TimeoutError | StatusError):
+            return self._fail(error)
+        mistake = self._program.mistake(error)
+        if mistake.place not in self._places_of_ended_tasks:
+            self._places_of_ended_tasks.add(mistake.place)
+            self._note_traceback(error)
+        self._host.note(TASK_ENDED, {"place": mistake.place, "error": printable(str(mistake))})
+
+    def _note_traceback(self, error: BaseException) -> None:
+        if text := self._program.traceback_text(error):
+            self._host.note(TRACEBACK, {"text": printable(text)})
+
+    def _print(self, text: str) -> None:
+        text = printable(text[:_LONGEST_LINE])
+        self._piles.add_record(len(text))
+        self._host.note(PRINTED, {"text": text})

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from random import Random
+from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeGuard, get_args, overload
 
 from cluster._base.config import Etcd, Timing
@@ -18,6 +19,8 @@ from cluster._base.errors import UsageError
 from cluster._own_hosts.disk import Disk
 from cluster._own_hosts.guard import Guard
 from cluster._own_hosts.inbox import Inbox
+from cluster._own_hosts.limits import UNRECEIVED, Piles, in_mib
+from cluster._own_hosts.mistakes import own_line
 from cluster._world import host as world
 from cluster._world import wire
 from cluster._world.decisions import own_words
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
 
 MOST_WAITING = 100_000
 """Messages of one kind that a host may leave unreceived."""
+_KINDS_REMEMBERED = 100
 LARGEST_BODY = 1 << 20
 LARGEST_FACTS = 1 << 14
 _WORD = re.compile(r"[\w.:-]{1,60}", re.ASCII)
@@ -80,16 +84,14 @@ class Message(Cause):
 class Host:
     """One boot of a host that runs your function: `async def run(host: capstan.Host) -> None`."""
 
-    def __init__(
-        self, host: world.Host, around: Surroundings, guard: Guard, fail: Callable[[UsageError], None]
-    ) -> None:
-        self._host, self._around, self._guard, self._fail = host, around, guard, fail
+    def __init__(self, host: world.Host, around: Surroundings, guard: Guard, piles: Piles) -> None:
+        self._host, self._around, self._guard, self._piles = host, around, guard, piles
         self.name: str = host.name
         self.machine: str = host.machine
         self.boot: int = host.boot
         """1 at the first start, and one more after each restart."""
         self.random: Random = host.rng
-        self.disk: Disk = Disk(host.disk)
+        self.disk: Disk = Disk(host.disk, piles)
         self.start: Cause = Cause(Started())
         """The start of this boot. After a crash it leads to the fault."""
         self._kinds = {_kind_of(name) for name in around.hosts}
@@ -99,6 +101,8 @@ class Host:
         """The other hosts of this one's kind, in the order of their numbers."""
         self._known = set(self._hosts)
         self._inbox = Inbox()
+        self._sent_at: dict[str, TracebackType | None] = {}
+        """The line at which this host has first sent each kind. Its peers mostly run the same code."""
         self._calls: dict[int, asyncio.Future[world.Envelope]] = {}
         self._to_clients: world.Receiver | None = None
         self._decisions = 0
@@ -142,6 +146,7 @@ class Host:
                     envelope = await self._inbox.take(kinds)
             except TimeoutError:
                 return None
+        self._piles.update(UNRECEIVED, self._inbox.size)
         return Message(envelope, self._send)
 
     async def call(self, to: str, kind: str, body: Any = None, *, timeout: float = 1.0) -> Message:
@@ -169,7 +174,9 @@ class Host:
 
     def _send(self, to: str, kind: str, body: Any, answers: int = 0, timeout: float = 0.0) -> int:
         self._guard.count_output()
-        _check_body(body)
+        self._piles.add_sent(kind, _size_of_body(body))
+        if kind not in self._sent_at and len(self._sent_at) < _KINDS_REMEMBERED:
+            self._sent_at[kind] = own_line()
         return self._host.bus.send(to, kind, body, corr=answers, timeout=timeout)
 
     def _deliver(self, envelope: world.Envelope) -> None:
@@ -177,12 +184,22 @@ class Host:
             self._known.add(envelope.src)
             if self._inbox.put(envelope) > MOST_WAITING:
                 text = f"over {MOST_WAITING:,} messages of the kind {envelope.kind!r} have not been received"
-                self._fail(UsageError(text, remedy="call host.receive() for them"))
+                self._overflow(text, envelope.kind)
+            elif self._piles.update(UNRECEIVED, self._inbox.size):
+                kind, sender = self._inbox.largest_kind()
+                pile = in_mib(self._inbox.size)
+                self._overflow(f"{pile} of messages have not been received, such as {kind!r} from {sender}", kind)
         elif answer := self._calls.pop(envelope.corr, None):
             if not answer.done():
                 answer.set_result(envelope)
         elif self._to_clients is not None:
             self._to_clients(envelope)
+
+    def _overflow(self, text: str, kind: str) -> None:
+        """Ends the host at the line that sends this kind, or else at the one at which it waits for something else."""
+        line = self._sent_at.get(kind) or self._guard.waiting_at()
+        self._inbox.clear()  # the simulator keeps an ended host for a while
+        self._guard.fail(UsageError(text, remedy="call host.receive() for them").with_traceback(line))
 
     # ── decisions ────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -203,14 +220,15 @@ class Host:
         """Records what this host has decided about a subject, for your check, for `why` and for the run's rows.
 
         If the subject is the object that a write has returned, the decision explains that write."""
-        self._guard.count_output()
+        copied, size = _plain(facts)
+        self._piles.add_record(size)
         self._decisions += 1
         causes = [because] if isinstance(because, Cause | Mapping | str) else because or ()
         triggers = tuple(_trigger_of(cause) for cause in causes if cause is not None)
         number = {own_words.NUMBER: [self.boot, self._decisions]}
         name, revision = _subject(subject)
         rule = own_words.PREFIX + _word(rule, "rule")
-        record(self._host, Decision(name, rule, {**number, own_words.FACTS: _plain(facts)}, triggers, False, revision))
+        record(self._host, Decision(name, rule, {**number, own_words.FACTS: copied}, triggers, False, revision))
         return Cause(Earlier("", name, rule, number))
 
     # ── the cluster ──────────────────────────────────────────────────────────────────────────────────────────
@@ -226,7 +244,7 @@ class Host:
             raise UsageError("this cluster has no store", remedy="start it without `only`, or with `only: store`")
         chosen = engine(around.engine, around.etcd)
         client = chosen.client(self._rpc, around.store, around.prefer, around.timing.request_timeout)
-        return Store(client, chosen.promises)
+        return Store(client, chosen.promises, self._piles.add_write)
 
     @cached_property
     def api(self) -> Api:
@@ -237,7 +255,8 @@ class Host:
         around = self._around
         if not around.apiservers:
             raise UsageError("this cluster has no apiserver", remedy="start it without `only`")
-        return Api(Client(self._rpc, around.apiservers, timeout=around.timing.request_timeout), around.timing)
+        client = Client(self._rpc, around.apiservers, timeout=around.timing.request_timeout)
+        return Api(client, around.timing, self._piles.add_write)
 
     @cached_property
     def _rpc(self) -> Rpc:
@@ -284,8 +303,10 @@ def _word(text: str, what: str) -> str:
     return text
 
 
-def _check_body(body: Any) -> None:
-    """Unpacks it too, since msgpack packs a dict whose keys are tuples, and only the receiver would fail."""
+def _size_of_body(body: Any) -> int:
+    """Raises UsageError for a body that cannot be sent.
+
+    It unpacks the body too, since msgpack packs a dict whose keys are tuples, and only the receiver would fail."""
     try:
         data = wire.pack(body)
         wire.unpack(data)
@@ -295,6 +316,7 @@ def _check_body(body: Any) -> None:
         raise UsageError(f"msgpack cannot carry this body: {reason}", remedy=remedy) from None
     if len(data) > LARGEST_BODY:
         raise UsageError(f"this body has {len(data):,} bytes", remedy=f"send at most {LARGEST_BODY:,} in one message")
+    return len(data)
 
 
 def _is_object(value: object) -> TypeGuard[Mapping[str, Any]]:
@@ -321,8 +343,8 @@ def _subject(subject: object) -> tuple[str, int]:
     return f"{own_words.PREFIX}{subject}", 0
 
 
-def _plain(facts: Mapping[str, Any]) -> Any:
-    """Returns a copy, since the simulator's journal would show later changes of a list."""
+def _plain(facts: Mapping[str, Any]) -> tuple[Any, int]:
+    """Returns a copy and its size. It copies, since the simulator's journal would show later changes of a list."""
     try:
         text = json.dumps(facts, allow_nan=False)
         copy = json.loads(text)
@@ -332,4 +354,4 @@ def _plain(facts: Mapping[str, Any]) -> Any:
         raise UsageError(f"these facts are no JSON: {error}", remedy=remedy) from None
     if len(text) > LARGEST_FACTS:
         raise UsageError(f"these facts have {len(text):,} characters", remedy=f"record at most {LARGEST_FACTS:,}")
-    return copy
+    return copy, len(text)

@@ -4,18 +4,36 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from types import CoroutineType
-from typing import Any
+from types import CoroutineType, TracebackType
+from typing import Any, NoReturn
 
 from cluster._base.errors import UsageError
+from cluster._own_hosts.mistakes import called_from, own_line, waiting_lines
 
 MOST_ROUNDS = 500_000
 """Rounds of loops while the host's clock stands still. A round that awaits takes a few callbacks, and at two million of
 those the simulator gives up without being able to name a line."""
 MOST_IN_A_SECOND = 50_000
-"""Messages, decisions and printed lines of one host. A real process could hardly make more."""
+"""Messages, decisions and printed lines of one host, and so many callbacks. A real process could hardly make more."""
 _ROUNDS_PER_LOOK = 1000
 """The clock is read only so often, which keeps loops fast."""
+
+
+class _Rate:
+    """Counts events in seconds of a clock."""
+
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self._clock = clock
+        self._second_began = clock()
+        self._count = 0
+
+    def add(self) -> int:
+        """Returns the number of events in this second."""
+        now = self._clock()
+        if now >= self._second_began + 1:
+            self._second_began, self._count = now, 0
+        self._count += 1
+        return self._count
 
 
 class Guard:
@@ -27,38 +45,66 @@ class Guard:
         self._clock = clock
         self._on_failure = on_failure
         self._rounds = 0
-        self._looked_at = self._second_began = clock()
-        self._outputs = 0
-        self._tasks: set[asyncio.Future[Any]] = set()
+        self._looked_at = clock()
+        self._outputs, self._callbacks = _Rate(clock), _Rate(clock)
+        self._tasks: dict[asyncio.Future[Any], TracebackType | None] = {}
+        """The line that has started each task that has not ended."""
+        self._stopped: Exception | None = None
+        self.on_tasks: Callable[[int], None] = lambda count: None
+        """It gets the number of tasks after each start of one."""
+
+    def stop(self, error: Exception) -> None:
+        """Makes each further round, task and callback of this boot fail with the error. Any thread may call it."""
+        self._stopped, self._rounds = error, MOST_ROUNDS
+
+    def fail(self, error: BaseException) -> None:
+        """Ends the host, even if its code catches the error."""
+        self._on_failure(error)
+
+    def refuse(self, text: str, remedy: str) -> NoReturn:
+        """Raises UsageError, and ends the host even if its code catches that."""
+        error = UsageError(text, remedy=remedy)
+        self.fail(error)
+        raise error
+
+    def _raise_if_stopped(self) -> None:
+        if self._stopped is not None:
+            self.fail(self._stopped)
+            raise self._stopped
 
     def count_round(self) -> None:
         """Raises UsageError in every further round too, so that no `except` inside the loop keeps it going."""
         self._rounds += 1
         if self._rounds % _ROUNDS_PER_LOOK and self._rounds < MOST_ROUNDS:
             return
+        self._raise_if_stopped()
         now = self._clock()
         if now != self._looked_at:
             self._looked_at, self._rounds = now, 0
         elif self._rounds >= MOST_ROUNDS:
             remedy = "let each round await a message or `asyncio.sleep` of more than 0 seconds"
-            raise UsageError("this loop never lets time pass", remedy=remedy)
+            self.refuse("this loop never lets time pass", remedy)
 
     def count_output(self) -> None:
-        now = self._clock()
-        if now >= self._second_began + 1:
-            self._second_began, self._outputs = now, 0
-        self._outputs += 1
-        if self._outputs > MOST_IN_A_SECOND:
+        if self._outputs.add() > MOST_IN_A_SECOND:
             text = f"this host has made over {MOST_IN_A_SECOND:,} messages, decisions and printed lines in a second"
-            raise UsageError(text, remedy="look for a loop without a pause, or for messages that multiply")
+            self.refuse(text, "look for a loop without a pause, or for messages that multiply")
 
-    @staticmethod
-    def discard(result: object) -> None:
+    def discard(self, result: object) -> None:
         """Takes the result of a call that is a statement. Python would only warn of a coroutine, and go on."""
         if isinstance(result, CoroutineType):
             result.close()
             remedy = "write `await` before it, or give it to asyncio.create_task()"
             raise UsageError(f"this call of {result.__name__} does nothing", remedy=remedy)
+        if isinstance(result, asyncio.Future):  # such as that of `gather`, which takes the exceptions of its tasks
+            self.watch_task(result)
+
+    def check_exit(self, error: SystemExit) -> None:
+        """Ends the host, and only cancels the task, if the SystemExit is about to leave that task."""
+        task, passed = asyncio.current_task(), error.__traceback__
+        if task is not None and passed is not None and getattr(task.get_coro(), "cr_frame", None) is passed.tb_frame:
+            self.fail(called_from(error, self._tasks.get(task)))
+            raise asyncio.CancelledError from None
 
     @staticmethod
     def in_order(value: Any) -> Any:
@@ -83,30 +129,42 @@ class Guard:
 
     def watch_task(self, task: Any) -> Any:
         """asyncio keeps no reference to a task, and says nothing of its exception until the task is collected."""
-        if isinstance(task, asyncio.Future):
-            self._tasks.add(task)
+        self._raise_if_stopped()
+        if isinstance(task, asyncio.Future) and task not in self._tasks:
+            self._tasks[task] = own_line()
             task.add_done_callback(self._ended)
+            self.on_tasks(len(self._tasks))
         return task
 
+    def waiting_at(self) -> TracebackType | None:
+        """Returns the lines at which the oldest task waits."""
+        waits = (waiting_lines(task.get_coro()) for task in self._tasks if isinstance(task, asyncio.Task))
+        return next(filter(None, waits), None)
+
     def _ended(self, task: asyncio.Future[Any]) -> None:
-        self._tasks.discard(task)
+        started_at = self._tasks.pop(task)
         if _has_untaken_exception(task):
             # A task that awaits this one is woken only after this callback, perhaps through further futures.
-            task.get_loop().call_later(1e-3, self._report, task)
+            task.get_loop().call_later(1e-3, self._report, task, started_at)
 
-    def _report(self, task: asyncio.Future[Any]) -> None:
+    def _report(self, task: asyncio.Future[Any], started_at: TracebackType | None) -> None:
         if _has_untaken_exception(task) and (error := task.exception()):
-            self._on_failure(error)
+            self._on_failure(called_from(error, started_at))
 
     def watch_callback(self, callback: Any) -> Any:
+        self._raise_if_stopped()
         if not callable(callback):
             return callback
+        if self._callbacks.add() > MOST_IN_A_SECOND:
+            text = f"this host has scheduled over {MOST_IN_A_SECOND:,} callbacks in a second"
+            self.refuse(text, "look for a loop without a pause, or for a callback that schedules itself at once")
+        scheduled_at = own_line()
 
         def call(*arguments: Any, **keywords: Any) -> None:
             try:
                 callback(*arguments, **keywords)
-            except Exception as error:
-                self._on_failure(error)
+            except (Exception, SystemExit) as error:
+                self._on_failure(called_from(error, scheduled_at))
 
         return call
 

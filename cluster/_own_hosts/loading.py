@@ -6,17 +6,22 @@ import ast
 import builtins
 import difflib
 import inspect
+import io
 import sys
 from collections.abc import Callable, Coroutine, Mapping
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 from types import CodeType, ModuleType, SimpleNamespace
 from typing import Any
 
 from cluster._base.errors import OwnCodeError, UsageError
 from cluster._base.units import parse_duration
+from cluster._base.user_sources import note_source
+from cluster._own_hosts import in_memory
+from cluster._own_hosts.endless_iterators import counted_itertools
 from cluster._own_hosts.guard import Guard
-from cluster._own_hosts.mistakes import mistake_of, place_at
+from cluster._own_hosts.host_logging import logging_of_host
+from cluster._own_hosts.mistakes import mistake_of, place_at, traceback_text
 from cluster._own_hosts.rewriting import GUARD, guarded
 
 _NEVER_BESIDE = (*sys.stdlib_module_names, "capstan")
@@ -35,20 +40,42 @@ def _compiled(file: str, source: bytes) -> CodeType:
 
 
 class Program:
-    """The user's file, with the modules beside it that it imports. `show` takes the place of `print`."""
+    """The user's file, with the modules beside it that it imports. `write` gets what it prints and logs."""
 
-    def __init__(self, file: str, guard: Guard, show: Callable[..., None]) -> None:
+    def __init__(self, file: str, guard: Guard, write: Callable[[str], None], now: Callable[[], float]) -> None:
         self._path = Path(file)
-        self._files: set[str] = set()
+        self._guard, self._write, self._now = guard, write, now
+        self._sources: dict[str, list[str]] = {}
+        self._place = self._path.name
+        """The place of an error that has passed none of the user's lines."""
         self._modules: dict[str, ModuleType] = {}
-        own = {GUARD: guard, "__import__": self._import, "print": show, "input": _refuse_input}
+        own = {GUARD: guard, "__import__": self._import, "print": self._print, "input": _refuse_input}
         self._builtins = {**vars(builtins), **own}
 
     def mistake(self, error: BaseException) -> OwnCodeError:
-        return mistake_of(error, self._files, self._path.name)
+        return mistake_of(error, self._sources, self._place)
+
+    def traceback_text(self, error: BaseException) -> str:
+        return traceback_text(error, self._sources)
+
+    def forget_globals(self) -> None:
+        for module in self._modules.values():
+            vars(module).clear()
 
     def function(self, name: str, arguments: Mapping[str, Any]) -> Callable[[Any], Coroutine[Any, Any, object]]:
         """Executes the file, and returns its function with these arguments bound. Raises UsageError."""
+        if given := in_memory.registered(str(self._path)):
+            function = in_memory.Namespace(given, self._builtins, self._own_module, self._sources).copy(given)
+        else:
+            function = self._function_in_file(name)
+        self._place = place_at(function.__code__.co_filename, function.__code__.co_firstlineno)
+        try:
+            bound = _checked_arguments(function, arguments)
+        except NameError as error:  # Python 3.14 evaluates annotations only now
+            raise self.mistake(error) from None
+        return lambda host: function(host, **bound)
+
+    def _function_in_file(self, name: str) -> Any:
         if not self._path.is_file():
             raise UsageError("there is no such file", place=str(self._path), remedy="name it as FILE.py:FUNCTION")
         try:
@@ -61,27 +88,40 @@ class Program:
             near = difflib.get_close_matches(name, offered, n=1, cutoff=0)
             remedy = f"did you mean {near[0]!r}?" if near else f"write `async def {name}(host):`"
             raise OwnCodeError(f"there is no function {name!r}", place=self._path.name, remedy=remedy)
-        try:
-            bound = _checked_arguments(function, arguments)
-        except NameError as error:  # Python 3.14 evaluates annotations only now
-            raise self.mistake(error) from None
-        return lambda host: function(host, **bound)
+        return function
 
     def _execute(self, path: Path) -> ModuleType:
-        self._files.add(str(path))
+        source = path.read_bytes()
+        note_source(str(path), source)
+        self._sources[str(path)] = [line.decode(errors="replace") for line in source.splitlines()]
         module = self._modules[path.stem] = ModuleType(f"capstan_own_{path.stem}")
         vars(module).update(__file__=str(path), __builtins__=self._builtins)
         sys.modules[module.__name__] = module  # `dataclasses` looks there
-        exec(_compiled(str(path), path.read_bytes()), vars(module))
+        exec(_compiled(str(path), source), vars(module))
         return module
 
     def _import(self, name: str, *arguments: Any, **keywords: Any) -> Any:
+        if path := file_beside(self._path.parent, name):
+            return self._modules.get(name) or self._execute(path)
+        module = builtins.__import__(name, *arguments, **keywords)
+        return self._own_module(getattr(module, "__name__", "")) or module
+
+    def _own_module(self, name: str) -> Any:
+        """Returns what the host gets in place of a module of the library, or None if it gets the real one."""
         if name == "time":
             return SimpleNamespace(**{**vars(builtins.__import__(name)), "sleep": _refuse_sleep})
-        path = file_beside(self._path.parent, name)
-        if path is None:
-            return builtins.__import__(name, *arguments, **keywords)
-        return self._modules.get(name) or self._execute(path)
+        if name == "itertools":
+            return counted_itertools(self._guard)
+        return self._logging if name == "logging" else None
+
+    @cached_property
+    def _logging(self) -> ModuleType:
+        return logging_of_host(self._write, self._now, self.traceback_text)
+
+    def _print(self, *values: object, file: Any = None, flush: bool = False, **options: Any) -> None:
+        text = io.StringIO()
+        builtins.print(*values, file=text, **options)
+        self._write(text.getvalue().removesuffix("\n"))
 
 
 def _refuse_sleep(seconds: float) -> None:

@@ -11,6 +11,7 @@ from typing import TypeVar
 
 GUARD = "__capstan_guard__"
 """The name under which the file finds the guard of its host."""
+_RESULT, _EXIT = "__capstan_result__", "__capstan_exit__"
 _STARTS_TASK = ("create_task", "ensure_future")
 _CALLBACK_AT = {"call_soon": 0, "add_done_callback": 0, "call_later": 1, "call_at": 1}
 _ITERATING_FUNCTIONS = ("list", "tuple", "iter", "enumerate", "zip", "map", "filter", "min", "max", "sorted", "deque")
@@ -54,10 +55,25 @@ class _Rewriter(ast.NodeTransformer):
         node.iter = _in_order(node.iter)
         return node
 
-    def visit_Expr(self, node: ast.Expr) -> ast.Expr:
+    def visit_Expr(self, node: ast.Expr) -> ast.stmt:
+        """Calls the guard only with a result other than None. After `breakpoint()`, a debugger would stop in it."""
         self.generic_visit(node)
-        if isinstance(node.value, ast.Call):
-            node.value = _ask_guard("discard", node, node.value)
+        if not isinstance(node.value, ast.Call):
+            return node
+        discard = ast.Expr(_ask_guard("discard", node, ast.Name(_RESULT, ast.Load())))
+        forget = ast.Delete([ast.Name(_RESULT, ast.Del())])
+        nothing = ast.match_case(ast.MatchSingleton(None), None, [ast.Pass()])
+        something = ast.match_case(ast.MatchAs(None, _RESULT), None, [discard, forget])
+        return ast.copy_location(ast.Match(node.value, [nothing, something]), node)
+
+    def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> ast.AsyncFunctionDef:
+        """Shows the guard a SystemExit. If it left a task, asyncio would end the loop, and so the whole simulator."""
+        self.generic_visit(node)
+        start = 0 if ast.get_docstring(node) is None else 1
+        if body := node.body[start:]:
+            check = ast.Expr(_ask_guard("check_exit", body[0], ast.Name(_EXIT, ast.Load())))
+            handler = ast.ExceptHandler(ast.Name("SystemExit", ast.Load()), _EXIT, [check, ast.Raise()])
+            node.body[start:] = [ast.copy_location(ast.Try(body, [handler], [], []), body[0])]
         return node
 
     def visit_comprehension(self, node: ast.comprehension) -> ast.comprehension:

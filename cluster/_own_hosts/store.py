@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import builtins
-from collections.abc import AsyncIterator, Collection
+from collections.abc import AsyncIterator, Callable, Collection
 from typing import TYPE_CHECKING, NamedTuple, cast
 
 from cluster._base.errors import StatusError, UsageError
@@ -31,8 +31,9 @@ class StoreEntry(NamedTuple):
 class Store:
     """A request that fails raises StatusError. Unless that error is `definite`, a write may still have happened."""
 
-    def __init__(self, client: engines.Store, promises: Collection[str]) -> None:
+    def __init__(self, client: engines.Store, promises: Collection[str], count_write: Callable[[int], None]) -> None:
         self._client = client
+        self._count_write = count_write
         self._promises = promises
 
     async def get(self, key: str, *, stale: bool = False) -> StoreEntry | None:
@@ -50,6 +51,7 @@ class Store:
 
         With `ttl`, the store deletes the key after so many whole seconds, unless it is put again."""
         conditions, data = _conditions(key, if_revision), _text(value, "value").encode()
+        self._count_write(len(key) + len(data))
         write = Put(_key(key), data, lease=await self._lease(ttl))
         result = await self._client.txn(conditions, [write])
         return result.revision if result.succeeded else None

@@ -34,6 +34,8 @@ class Envelope(NamedTuple):
 
 
 Receiver = Callable[[Envelope], None]
+MESSAGE_OVERHEAD = 512
+"""About so many bytes of memory does a waiting message take, besides its body."""
 
 
 class Clock(Protocol):
@@ -301,6 +303,9 @@ class Host:
     unpack_shared: Callable[[bytes], Any] | None = None
     """Decodes the same bytes only once for all simulated hosts, so its result must never be changed."""
     processes: Processes = Processes()
+    in_flight: Callable[[], Mapping[Address, int]] = dict
+    """Returns the bytes of the messages that were sent and have not arrived, for each sender in this process. It is
+    slow, and only a user's own host may ask, to end before they fill the memory."""
 
 
 Component = Callable[[Host], Awaitable[None]]

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from cluster._base.added_hosts import PRINTED
+from cluster._base.added_hosts import PRINTED, TASK_ENDED, TRACEBACK
 from cluster._world.decisions.values import DECISION, decision_of
 from cluster._world.decisions.words import sentence
 from cluster._world.journal import DELIVER, DROP, SEND, Record
@@ -51,6 +51,8 @@ def _exited(data: Data) -> str:
 
 
 def _starved(data: Data) -> str:
+    if data.get("stood_still"):
+        return f"your machine stood still: {measurement_text(0.0, data['stood_still'])}"
     if data["goes_on"]:
         return f"your machine is too busy: {measurement_text(data['wait_ratio'])}"
     return "your machine runs the cluster's processes in time again"
@@ -72,6 +74,8 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     "handler-failed": (ERROR, "a request failed by a bug: {kind}: {error}"),
     "role": (INFO, _role),
     PRINTED: (INFO, "{text}"),
+    TRACEBACK: (ERROR, "{text}"),
+    TASK_ENDED: (WARNING, "a task has ended: {error}"),
     DECISION: (INFO, lambda data: sentence(decision_of(data))),
     "lab": (INFO, "runs {code}"),
     "not-in-lab": (WARNING, "{error}"),

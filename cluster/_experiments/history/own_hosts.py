@@ -1,16 +1,17 @@
-"""What the user's own hosts have left in a run's journal: their decisions, and the lines that they have printed."""
+"""What the user's own hosts have left in a run's journal: their decisions, logs and ended tasks."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
 
-from cluster._base.added_hosts import PRINTED
+from cluster._base.added_hosts import LOGGED, TASK_ENDED
 from cluster._experiments.history.run import Meta, Run
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION, decision_of
-from cluster._world.journal import JOURNAL_SPOOLING
+from cluster._world.journal import JOURNAL_SPOOLING, Record
+from cluster._world.journal_text import describe
 
 
 class OwnDecision(NamedTuple):
@@ -48,6 +49,21 @@ def decisions_in(run: Run) -> list[OwnDecision]:
 def printed_lines(run: Run) -> dict[str, list[tuple[float, str]]]:
     """Returns each host's lines with their times."""
     lines: dict[str, list[tuple[float, str]]] = {}
-    for time, _, host, _, _, data in JOURNAL_SPOOLING.select(run.records, (PRINTED,)):
-        lines.setdefault(host, []).append((time, data["text"]))
+    for time, _, host, _, event, data in JOURNAL_SPOOLING.select(run.records, LOGGED):
+        lines.setdefault(host, []).append((time, describe(event, data)))
     return lines
+
+
+def ended_tasks(run: Run) -> list[str]:
+    """Returns a sentence for each line at which an error has ended a task, while its host went on."""
+    by_place: dict[str, list[Record]] = {}
+    for record in JOURNAL_SPOOLING.select(run.records, (TASK_ENDED,)) if run.meta.added else ():
+        by_place.setdefault(record[5]["place"], []).append(record)
+    sentences = []
+    for records in by_place.values():
+        time, _, host, _, _, data = min(records, key=itemgetter(0))
+        if len(records) == 1:
+            sentences.append(f"A task of {host} died at {time:.1f} s: {data['error']}")
+        else:
+            sentences.append(f"{len(records):,} tasks died, the first on {host} at {time:.1f} s: {data['error']}")
+    return sentences

@@ -10,6 +10,7 @@ from cluster._experiments.checkers.checker import Risk, Verdict
 from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.history.own_hosts import ended_tasks
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.measured import measured
 from cluster._experiments.report.stresses import shortfalls
@@ -20,6 +21,7 @@ _LONGEST_FAULT = 160
 _LINES = """{title}
 {faults} {untouched} {pods} {stress} {checks} {finding}
 {measured} {stale} {syncs}
+{tasks}
 {unreal}
 {first_gap}
 {second_gap}
@@ -36,6 +38,7 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
     parts = {
         "word": ["HOLDS"],
         "report": [last],
+        "tasks": _ended_tasks(run),
         "more": [f"`--details` shows {counted(len(gaps) - 2, 'more gap')}." if len(gaps) > 2 else ""],
         "first_gap": first_gap,
         "second_gap": second_gap,
@@ -109,6 +112,14 @@ def _finding(verdict: Verdict) -> str:
     """Quotes the first violation that the scenario expects."""
     found = (result.finding for result in verdict.results if result.expected == "violated")
     return next((f"`{each.check}` found: {each.summary.rstrip('.')}." for each in found), "")
+
+
+def _ended_tasks(run: Run) -> list[str]:
+    sentences = ended_tasks(run)
+    if not sentences:
+        return [""]
+    more = " `--details` names further tasks." if sentences[1:] else ""
+    return [f"{sentences[0]}.{more}", "`--details` names tasks that died."]
 
 
 def _unreal(run: Run, verdict: Verdict) -> list[str]:

@@ -20,6 +20,7 @@ from cluster._experiments.checkers.clients.requests import (
 from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.numbers import counted, percent
 from cluster._experiments.checkers.registry import grounds_of
+from cluster._experiments.history.own_hosts import ended_tasks
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import federation, latency, templates
 from cluster._experiments.report.explanation import explanation_lines
@@ -49,7 +50,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     engine = "" if verdict.about in ("application", "added") else f"engine {meta.engine}, "
     network = "" if meta.pod_network == LOOPBACK else f"pod network {meta.pod_network}, "
     head = [f"{meta.world}, seed {meta.seed}, {engine}{network}{meta.seconds:.1f} s, {len(run.records):,} records"]
-    head[:0] = [*_hints(run, verdict), *_limits(verdict)]
+    head[:0] = [*_hints(run, verdict), *ended_tasks(run), *_limits(verdict)]
     if meta.programs:
         lease = max(
             (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import concurrent.futures
+import sys
 import threading
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine
@@ -12,7 +13,8 @@ from contextlib import AbstractAsyncContextManager
 from contextvars import Context
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from cluster._base.errors import UsageError
+from cluster._base.errors import OwnCodeError, UsageError
+from cluster._base.expendable_thread import ExpendableThread
 
 if TYPE_CHECKING:
     from cluster._world.sim import SimWorld
@@ -55,6 +57,9 @@ def _wait(future: concurrent.futures.Future[T], call: _Call[T], in_loop: Callabl
         if not future.done():
             in_loop(call.cancel)
             concurrent.futures.wait([future])
+            error = None if future.cancelled() else future.exception()
+            if isinstance(error, OwnCodeError) and (interruption := sys.exception()):
+                interruption.add_note(str(error))  # it names the line at which a host blocks
 
 
 class ThreadLoop:
@@ -87,19 +92,35 @@ class VirtualLoop:
     """Holds a simulated world, in which time passes only during a call."""
 
     def __init__(self, seed: int) -> None:
+        from cluster._library.connection.host_output import HostOutput
         from cluster._world.sim import SimWorld
 
         for owner in list(_WORLDS):
             if owner() is None:
                 _close(owner)
         self.world = _WORLDS[weakref.ref(self)] = SimWorld(seed, tolerate_exits=True)
-        self._thread = concurrent.futures.ThreadPoolExecutor(1, "capstan")
+        self._output = HostOutput()
+        self.world.network.on_note = self._output.take
+        self._thread = ExpendableThread()
+
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether a user's host has blocked the world's thread for good."""
+        return self._thread.error is not None
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Returns the result of `work`. It runs in another thread, since this one may have a loop already, as in a
         notebook, and since Ctrl-C must not end a component in the middle of its turn."""
+        if self._thread.error is not None:
+            work.close()
+            raise self._thread.error
         call = _Call(work)
-        return _wait(self._thread.submit(self.world.run, call.run()), call, self._call_soon)
+        try:
+            return _wait(self._thread.submit(self.world.run, call.run()), call, self._call_soon)
+        finally:
+            self._output.show()
+            if self.is_abandoned:
+                _WORLDS.pop(weakref.ref(self), None)  # it is in the middle of a turn, so it cannot be closed
 
     def _call_soon(self, callback: Callable[[], None]) -> None:
         self.world.loop.call_soon(callback, context=Context())  # it only appends to a deque, which threads may
@@ -140,7 +161,10 @@ class Caller:
         """Makes the last call. A cluster can be stopped after it was closed, so this may need a new loop."""
         loop, self.loop = self.loop or ThreadLoop(), None
         try:
-            loop.run(work)
+            if isinstance(loop, VirtualLoop) and loop.is_abandoned:
+                work.close()
+            else:
+                loop.run(work)
         finally:
             loop.close()
 
@@ -174,12 +198,14 @@ def _close(owner: weakref.ref[VirtualLoop]) -> None:
     """Closes a world in another thread, because since Python 3.14 a thread can be inside of one task only."""
     if (world := _WORLDS.pop(owner, None)) is None:
         return
-    with concurrent.futures.ThreadPoolExecutor(1, "capstan") as thread:
-        try:
-            closed = thread.submit(world.close)
-        except RuntimeError:  # the interpreter is ending, and starts no thread
-            return world.close()
-    return closed.result()
+    try:
+        thread = ExpendableThread()
+    except RuntimeError:  # the interpreter is ending, and starts no thread
+        return world.close()
+    try:
+        return thread.submit(world.close).result()
+    finally:
+        thread.shutdown()
 
 
 @atexit.register

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from types import FunctionType
 from typing import Any
 
 from cluster._base.added_hosts import HOSTS, AddedHosts, check_placement, hosts_of
@@ -36,8 +37,24 @@ def read(words: Sequence[str]) -> dict[str, AddedHosts]:
     return found
 
 
+def with_functions_named(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns Python's `add={...}` with a name for each function in it, by which only this process finds it."""
+    from cluster._own_hosts.in_memory import register  # few clusters need this import
+
+    named = dict(given)
+    for kind, item in given.items():
+        fields = item if isinstance(item, Mapping) else {"run": item}
+        if isinstance(function := fields.get("run"), FunctionType):
+            named[kind] = {**fields, "run": register(function)}
+    return named
+
+
 def as_words(given: Mapping[str, Any]) -> list[str]:
     """Returns the words for Python's `add={...}`, whose values are texts, or dicts as in a scenario."""
+    for kind, item in given.items():
+        if callable(item.get("run") if isinstance(item, Mapping) else item):
+            remedy = "`Cluster.simulated` takes a plain function; else save it in a file, and write FILE.py:FUNCTION"
+            raise UsageError(f"the hosts {kind} cannot load this function", place="add", remedy=remedy)
     try:
         return [f"{kind}={item if isinstance(item, str) else json.dumps(item)}" for kind, item in given.items()]
     except TypeError:

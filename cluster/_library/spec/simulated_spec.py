@@ -14,6 +14,9 @@ def spec_for(keywords: Mapping[str, Any]) -> ClusterSpec:
     if not keywords:
         default = ClusterSpec(runtime="simulated")
         return replace(default, timing=default.timing.for_workers(default.workers))
+    from cluster._library.spec.added import with_functions_named
     from cluster._library.spec.options import simulated_spec
 
+    if isinstance(added := keywords.get("add"), Mapping):
+        keywords = {**keywords, "add": with_functions_named(added)}
     return simulated_spec(keywords)

@@ -1,6 +1,7 @@
 """A student's file is wrong most of the time. Each mistake is reported at the student's own line."""
 
 import os
+import re
 import subprocess  # noqa: TID251  (only another process has another order of sets)
 import sys
 
@@ -59,10 +60,11 @@ def test_an_exception_in_a_task_is_not_lost_and_comes_before_what_the_check_find
         asyncio.create_task(beat(host))
     """
     result = run(tmp_path, code, world=world, add={"node": "node.py"}, out=tmp_path / "out", duration="0.5s")
-    assert result.reason == "node-0 ended by itself: node.py:7: AttributeError: 'Host' object has no attribute 'pears'"
+    error = "AttributeError: 'Host' object has no attribute 'pears'"
+    assert result.reason == f"node-0 ended by itself: node.py:7: {error} (called from node.py:10)"
     log = (tmp_path / "out/log/node-0.log").read_text()
     assert "about to fail" in log
-    assert "Traceback" not in log
+    assert set(re.findall('File "(.*)"', log)) == {"node.py"}
 
 
 def test_exceptions_that_the_program_takes_or_outruns_are_no_mistakes(tmp_path):
@@ -82,7 +84,7 @@ def test_exceptions_that_the_program_takes_or_outruns_are_no_mistakes(tmp_path):
     assert result, result.reason
     assert len(decided(result, "went-on")) == 3
     assert (
-        "a task has ended: node.py: TimeoutError: node-1 has not answered"
+        "a task has ended: node.py:7: TimeoutError: node-1 has not answered"
         in (tmp_path / "out/log/node-0.log").read_text()
     )
 

@@ -32,7 +32,10 @@ QueuedFrame = tuple[bytes, str, int, "Outlet"]
 
 
 class PeerSocket:
-    __slots__ = ("bus", "_fd", "_loop", "_push", "_queue", "_shut", "_sock", "_timer", "_waiting", "link", "peer")
+    __slots__ = (
+        *("bus", "_fd", "_loop", "_push", "_queue", "_shut", "_sock", "_timer", "_tracked", "_waiting"),
+        *("link", "peer"),
+    )
 
     def __init__(self, bus: LocalEnd, peer: PeerAddress, link: Link, queue: int = QUEUE) -> None:
         self._queue = queue
@@ -43,6 +46,8 @@ class PeerSocket:
         self._shut = False
         self._waiting: deque[QueuedFrame] = deque()
         self._timer: asyncio.TimerHandle | None = None
+        self._tracked: deque[tuple[zmq.MessageTracker, int]] = deque()
+        """The large frames that ZeroMQ may still hold, with their sizes."""
         self._connect()
 
     def _connect(self) -> None:
@@ -64,6 +69,25 @@ class PeerSocket:
         self._fd = int(sock.getsockopt(zmq.FD))
         # Not pyzmq's Python wrapper, which costs as much as the sending itself.
         self._push: Callable[[bytes, int], Any] = zmq.backend.Socket.send.__get__(sock)
+
+    def unsent_bytes(self) -> int:
+        """Returns the size of the frames that have not left this process, as when the peer is paused.
+
+        ZeroMQ says when it is done with a frame only if it was asked at the sending, and only of frames that it does
+        not copy, from 64 KiB on. That needs a further thread, so it begins with the first call of this method."""
+        self._push = self._push_tracked
+        self._forget_sent()
+        return sum(size for _, size in self._tracked) + sum(len(queued[0]) for queued in self._waiting)
+
+    def _push_tracked(self, frame: bytes, flags: int) -> None:
+        tracker = self._sock.send(frame, flags, copy=False, track=True)
+        self._forget_sent()
+        if tracker is not None and not tracker.done:
+            self._tracked.append((tracker, len(frame)))
+
+    def _forget_sent(self) -> None:
+        while self._tracked and self._tracked[0][0].done:
+            self._tracked.popleft()
 
     def reconnect(self) -> None:
         """Gives up the connection to a process that has ended. The messages that wait go on waiting.

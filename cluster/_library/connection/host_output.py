@@ -1,0 +1,50 @@
+"""Shows the logs of the user's hosts for a cluster that has no files to keep them in, as in a notebook."""
+
+from __future__ import annotations
+
+from cluster._base.added_hosts import PRINTED, TASK_ENDED, TRACEBACK
+from cluster._library.notices import notice
+from cluster._world.journal import Record
+from cluster._world.journal_text import describe
+
+MOST_LINES = 200
+"""Printed lines that are shown for one call. A notebook stores all that a cell has shown."""
+
+
+class HostOutput:
+    """Collects notes in the simulator's thread. The caller's thread shows them, so that they stand below its cell."""
+
+    def __init__(self) -> None:
+        self._lines: list[str] = []
+        self._printed = 0
+        self._tracebacks: set[str] = set()
+        self._ended_tasks: set[tuple[str, str]] = set()
+
+    def take(self, note: Record) -> None:
+        time, _, host, _, event, data = note
+        if text := self._text(host, event, data):
+            self._lines.append(f"{time:.3f} s  {host}  {text}")
+
+    def _text(self, host: str, event: str, data: dict[str, str]) -> str:
+        """Returns "" for a note that is not shown. Each traceback is shown once, and so is each task of a host."""
+        if event == "exit" and data["error"]:
+            return f"ended by itself: {data['error']}"
+        if event == PRINTED:
+            self._printed += 1
+            return describe(event, data) if self._printed <= MOST_LINES else ""
+        if event == TRACEBACK and data["text"] not in self._tracebacks:
+            self._tracebacks.add(data["text"])
+            return describe(event, data)
+        if event == TASK_ENDED and (host, data["place"]) not in self._ended_tasks:
+            self._ended_tasks.add((host, data["place"]))
+            return describe(event, data)
+        return ""
+
+    def show(self) -> None:
+        lines, self._lines = self._lines, []
+        if self._printed > MOST_LINES:
+            lines.append(f"{self._printed - MOST_LINES:,} further lines that hosts have printed are left out")
+        self._printed = 0
+        self._tracebacks.clear()
+        if lines:
+            notice("\n".join(lines))
