@@ -18,6 +18,7 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._base.addresses import BALANCER, machine_ip
 from cluster._base.config import OWN_KEY_SPACE, REPAIRED_RAFTOS, ClusterSpec
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.listing import entries
 from cluster._containers.images.registry import REGISTRY
 from cluster._experiments.execution.cluster_hosts import ready_timeout, wait_controllers, wait_nodes_ready
 from cluster._experiments.execution.context import RunEnvironment
@@ -123,7 +124,7 @@ def plan(where: Path, given: Mapping[str, Any]) -> Boot:
 def _plan_simulated(where: Path, given: Mapping[str, Any]) -> Boot:
     if is_running(Layout.of(where)):
         raise Layout.of(where).up_already()
-    if where.exists() and os.listdir(where):
+    if where.exists() and entries(where):
         remedy = f"give another --cluster, or delete them with {suggest(where, 'down --wipe')}"
         raise UsageError(f"cluster {where.name!r} has stored files", place="--world sim", remedy=remedy, status=1)
     flags = options.defaults() | dict(given)
@@ -204,14 +205,20 @@ async def _up_simulated(where: Path, boot: Boot, seed: int) -> Booted:
 
 
 async def start_simulated_hosts(session: Session, *, wait: bool = True, store_trace: float = 0.0) -> None:
-    """Starts the hosts. The store's members note their logs every `store_trace` seconds, unless that is 0."""
+    """Starts the hosts. The store's members note their logs every `store_trace` seconds, unless that is 0.
+
+    After an error, the caller ends the cluster."""
     spec = session.spec
     note_spec(session.world, session.folder / SPEC)
     if store_trace and spec.engine in OWN_KEY_SPACE:
         spec = replace(spec, store_options={"trace": store_trace, **spec.store_options})
     placed = placements(spec)
     await asyncio.gather(*(session.world.start(p.name, p.machine, p.spec) for p in placed))
-    await complete(session, [p.name for p in placed], 0.0, wait=wait)
+    try:
+        await complete(session, [p.name for p in placed], 0.0, wait=wait)
+    except startup.StartError as error:
+        remedy = "the simulated cluster has ended, so mend this and start it again"
+        raise startup.StartError(error.problem, remedy) from None
 
 
 async def check(where: Path, boot: Boot) -> None:
@@ -278,7 +285,7 @@ def stop(where: Path, *, wipe: bool = False) -> None:
 
 def _is_cluster(where: Path) -> bool:
     """Other folders beside those of clusters hold runs and reports."""
-    names = set(os.listdir(where)) if where.is_dir() else None
+    names = {path.name for path in entries(where)} if where.is_dir() else None
     return names is not None and (not names or not names.isdisjoint((SPEC, "VERSION", "lock", "data", PKI)))
 
 

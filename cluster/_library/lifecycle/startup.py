@@ -11,6 +11,7 @@ from pathlib import Path
 from cluster._base.backoff import Backoff
 from cluster._base.config import OWN_KEY_SPACE, ClusterSpec
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._kubernetes.topology import members, upstream_programs
 from cluster._library.connection.session import SPEC, Session, has_run, save_spec, suggest
 from cluster._library.doctor.finding import Finding, some
@@ -22,6 +23,17 @@ from cluster._world.proc.platform import IS_LINUX
 START_LIMIT = 60.0
 """Seconds after which a command stops waiting for a process that has neither started nor ended."""
 LOOKS = Backoff(0.005, 0.1)
+
+
+class StartError(UsageError):
+    """A host has ended while it started. The `remedy` says what has become of the others."""
+
+    def __init__(self, problem: str, remedy: str) -> None:
+        self.problem = problem
+        if "\n" in problem:  # the last of a lab's five lines is a command
+            super().__init__(f"{problem}\n{remedy}", status=1)
+        else:
+            super().__init__(problem, remedy=remedy, status=1)
 
 
 def report(findings: Iterable[Finding]) -> None:
@@ -42,7 +54,7 @@ async def check_before_start(where: Path, spec: ClusterSpec) -> None:
     report([*machine.check_ports(spec), *machine.check_limits(spec), *keys.check_keys(where, spec)])
     if not IS_LINUX and spec.workers:
         notice("pods are simulated here and run no programs, because real ones need Linux")
-    logs = {path.parent.parent.name for path in layout.root.glob("data/store-*/wal/*")}
+    logs = {path.parent.parent.name for path in matching(layout.root, "data/store-*/wal/*")}
     if has_run(where) and logs != set(members(spec)):
         found = await disk_findings(layout, spec)
         if any(each.level == "error" and each.fix for each in found) and not (layout.root / SPEC).exists():
@@ -89,10 +101,8 @@ async def wait_started(session: Session, names: Sequence[str]) -> None:
         await asyncio.sleep(delay)
     if ended := [name for name, host in hosts.items() if host["state"] == "exited"]:
         others = f" (nor did {some(ended[1:])})" if ended[1:] else ""
-        remedy = f"the other processes go on; see {suggest(session.folder, 'doctor')}"
-        problem = f"{ended[0]} did not start{others}: {hosts[ended[0]]['reason']}"
-        if "\n" in problem:  # the last of a lab's five lines is a command
-            raise UsageError(f"{problem}\n{remedy}", status=1)
-        raise UsageError(problem, remedy=remedy, status=1)
+        rest = "hosts" if session.is_simulated else "processes"
+        remedy = f"the other {rest} go on; see {suggest(session.folder, 'doctor')}"
+        raise StartError(f"{ended[0]} did not start{others}: {hosts[ended[0]]['reason']}", remedy)
     if late:
         notice(f"warning: still starting after {START_LIMIT:g} s: {some(late)}")
