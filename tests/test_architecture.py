@@ -49,6 +49,8 @@ MAX_FILE, MAX_FUNCTION = 800, 100
 """Lines. Only the absurd is refused: a file has one job, and is split when it has two."""
 
 GROUND = (
+    "cluster._base.expendable_thread",
+    "cluster._base.lifeline",
     "cluster._base.node_hosts",
     "cluster._base.added_hosts",
     "cluster._base.cluster_names",
@@ -68,6 +70,7 @@ GROUND = (
     "cluster._base.http2",
     "cluster._base.errors",
     "cluster._base.libraries",
+    "cluster._base.listing",
     "cluster._base.printable",
     "cluster._base.spreadsheet",
     "cluster._base.program",
@@ -109,6 +112,7 @@ TALK = (*BUS, "cluster._world", *GROUND)
 API = ("cluster._kubernetes.api",)
 REACH = ("cluster._kubernetes.client", *API, *TALK)
 LIBRARY = (
+    "cluster._base.secret_notes",
     "store",
     "cluster._experiments.controls",
     "cluster._experiments.hunt",
@@ -164,7 +168,12 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._kubernetes.upstream": ("cluster._kubernetes.controllers", "cluster.controllers", *REACH),
     "cluster._base.formats": ("cluster._base.errors",),
     "cluster._base.spool": ("cluster._base.errors",),
-    "cluster._base.state_folder": ("cluster._base.durable", "cluster._base.errors", "cluster._base.state_search"),
+    "cluster._base.state_folder": (
+        "cluster._base.listing",
+        "cluster._base.durable",
+        "cluster._base.errors",
+        "cluster._base.state_search",
+    ),
     "cluster._base.state_search": (),
     "cluster._base.backoff": (),
     "cluster._base.chance": (),
@@ -177,6 +186,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.trees": ("cluster._base.durable",),
     "cluster._base.errors": (),
     "cluster._base.libraries": (),
+    "cluster._base.listing": (),
+    "cluster._base.secret_notes": (),
     "cluster._base.printable": (),
     "cluster._base.spreadsheet": (),
     "cluster._base.program": (),
@@ -184,7 +195,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.windows": (),
     "cluster._base.addresses": ("cluster._base.errors",),
     "cluster._base.address_plan": ("cluster._base.addresses", "cluster._base.errors"),
-    "cluster._base.documents": ("cluster._base.errors",),
+    "cluster._base.documents": ("cluster._base.errors", "cluster._base.secret_notes"),
     "cluster._base.units": ("cluster._base.errors",),
     "cluster._base.added_hosts": ("cluster._base.errors",),
     "cluster._base.config": (
@@ -222,6 +233,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._kubernetes.api.kubelet_settings": ("cluster._base.errors", "cluster._base.units", *API),
     "cluster._kubernetes.api.shutdown_settings": ("cluster._base.errors", "cluster._base.units", *API),
     "cluster._experiments.scenario": (
+        "cluster._base.listing",
         "cluster._base.added_hosts",
         "cluster._base.node_hosts",
         "cluster._base.address_plan",
@@ -242,6 +254,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._base.quantiles": (),
     "cluster._containers.images": (
+        "cluster._base.listing",
         "cluster._base.trees",
         "cluster._base.formats",
         "cluster._base.state_folder",
@@ -252,6 +265,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.proc",
     ),
     "cluster._experiments.history": (
+        "cluster._base.secret_notes",
         "cluster._base.added_hosts",
         "cluster._world.decisions",
         "cluster._world.faults",
@@ -293,7 +307,12 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._kubernetes.client": (*API, *TALK),
     "cluster._kubernetes.addons": REACH,
     "cluster._kubernetes.balancer": GROUND,
-    "cluster._kubernetes.pki": ("cluster._base.durable", "cluster._base.errors", "cluster._base.program"),
+    "cluster._kubernetes.pki": (
+        "cluster._base.listing",
+        "cluster._base.durable",
+        "cluster._base.errors",
+        "cluster._base.program",
+    ),
     "cluster._kubernetes.apiserver": (
         "cluster._base.documents",
         "cluster._kubernetes.pki",
@@ -441,7 +460,12 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._survive.phrases": (),
     "cluster._survive.refusals": SURVIVE_VALUES,
     "cluster._survive.application": (*SURVIVE_VALUES, "cluster._containers.images.entry_point"),
-    "cluster._survive.sources": (*up_to("application"), "cluster._base.program", *READS_MANIFESTS),
+    "cluster._survive.sources": (
+        *up_to("application"),
+        "cluster._base.listing",
+        "cluster._base.program",
+        *READS_MANIFESTS,
+    ),
     "cluster._survive.sources.running_cluster": (*up_to("sources"), *RUNS_CLUSTERS),
     "cluster._survive.trials": up_to("sources"),
     **{f"cluster._survive.trials.{name}": (*up_to("trials"), *RUNS_CLUSTERS) for name in TRIAL_SHELLS},
@@ -570,6 +594,9 @@ REAL = (
     "tempfile",
 )
 REAL_BY_NATURE = (
+    "cluster/_base/expendable_thread.py",
+    "cluster/_base/lifeline.py",
+    "cluster/_own_hosts/watchdog.py",
     "cluster/_world/proc/",
     "capstan/",
     "cluster/_library/",
@@ -659,7 +686,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/apiserver/rest": "handlers over_bus request_metrics webhook_client",
     "cluster/_kubernetes/apiserver/rest/streaming": "exec logs port_forward watch",
     "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read connection encryption health member_monitor",
-    "cluster/_own_hosts": "api component face guard inbox store",
+    "cluster/_own_hosts": "api component face guard host_logging inbox limits store",
     "cluster/_kubernetes/client": "client election events informer reflector",
     "cluster/_kubernetes/controllers": "manager plan_executor",
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",

@@ -18,6 +18,7 @@ from pathlib import Path
 
 from cluster._base.durable import make_folder, refuse_remaking, sync_folder
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries
 from cluster._base.state_search import IMAGES as IMAGES
 from cluster._base.state_search import STATE as STATE
 
@@ -35,7 +36,7 @@ _MARKS = ("lock", "layers.lock", "cluster.json")
 def make_private_folder(folder: Path) -> None:
     """Makes the folder of a cluster or of an image store. Raises UsageError if it is not safe to use."""
     _guard_way_to(folder)
-    if folder.is_symlink() and folder.is_dir() and any(folder.iterdir()) and not _is_marked(folder):
+    if folder.is_symlink() and folder.is_dir() and entries(folder) and not _is_marked(folder):
         text = f"it is a link to {folder.resolve()}, which holds other files"
         raise UsageError(text, place=str(folder), remedy="remove the link, or point it to an empty folder", status=1)
     _make(folder)
@@ -110,9 +111,9 @@ def _ignore_all(file: Path) -> None:
 
 def open_folders(state: Path) -> list[Path]:
     """Returns the folders of Capstan's, among `state` and its entries, on which other accounts have permissions."""
-    entries = [entry for entry in sorted(state.iterdir()) if _is_capstans(entry)]
+    own = [entry for entry in entries(state) if _is_capstans(entry)]
     found = []
-    for path in (state, *entries) if _is_only_capstans(state) else entries:
+    for path in (state, *own) if _is_only_capstans(state) else own:
         with suppress(FileNotFoundError):
             status = path.stat()
             if stat.S_ISDIR(status.st_mode) and status.st_uid == os.geteuid() and status.st_mode & 0o077:
@@ -158,4 +159,4 @@ def _is_capstans(entry: Path) -> bool:
 
 def _is_only_capstans(state: Path) -> bool:
     """Returns False if `state` is a link to a folder in which the user keeps other things."""
-    return not state.is_symlink() or all(map(_is_capstans, state.iterdir()))
+    return not state.is_symlink() or all(map(_is_capstans, entries(state)))

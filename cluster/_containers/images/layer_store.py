@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Literal
 
 from cluster._base.durable import make_folder, sync_folder
+from cluster._base.listing import matching
 from cluster._base.trees import sync_trees, walk
 from cluster._containers.images.stack import is_opaque
 
@@ -98,12 +99,12 @@ class LayerStore:
 
     def discard(self, trash: Path, *, used: Collection[str], mounted: Collection[str]) -> None:
         """Moves to `trash` the layers that are not `used`, and the replaced ones that cannot be `mounted` any more."""
-        unused = [layer for layer in self._layers.glob("*") if layer.name not in used]
-        for layer in (*unused, *(each for each in self._replaced.glob("*") if each.stem not in mounted)):
+        unused = [layer for layer in matching(self._layers, "*") if layer.name not in used]
+        for layer in (*unused, *(each for each in matching(self._replaced, "*") if each.stem not in mounted)):
             _move(layer, trash / layer.name)
         if unused:
             sync_folder(self._layers)  # else a loss of power could bring back the name of a half-deleted layer
-        for record in list(self._checksums.glob("*")):
+        for record in matching(self._checksums, "*"):
             if record.name not in used:
                 record.unlink()
 

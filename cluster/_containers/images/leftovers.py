@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from cluster._base.listing import matching
+
 
 @contextmanager
 def working_in(folder: Path) -> Iterator[None]:
@@ -26,7 +28,7 @@ def working_in(folder: Path) -> Iterator[None]:
 
 def abandoned_stagings(root: Path) -> list[Path]:
     """Returns the folders in which loads, pulls and builds were unpacking when they were killed."""
-    return [folder for folder in sorted(root.glob("staging/*")) if not is_locked(folder)]
+    return [folder for folder in matching(root, "staging/*") if not is_locked(folder)]
 
 
 def leftovers(root: Path) -> list[Path]:
@@ -36,7 +38,7 @@ def leftovers(root: Path) -> list[Path]:
         found += root.glob("work")
     return found + [
         file
-        for file in sorted(root.glob("downloads/*"))
+        for file in matching(root, "downloads/*")
         if file.suffix != ".lock" and not is_locked(file.with_name(f"{file.name}.lock"))
     ]
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._base.trees import walk
 from cluster._containers.images.leftovers import abandoned_stagings, leftovers
 from cluster._containers.images.registry import Registry
@@ -29,7 +30,7 @@ class Pruned:
 def prune_all(registry: Registry) -> Pruned:
     """Removes unused images and layers, and all leftovers of killed commands. Raises UsageError."""
     root = registry.root
-    kinds = [*root.glob("ids/*")], [*root.glob("layers/*"), *root.glob("replaced/*")], leftovers(root)
+    kinds = matching(root, "ids/*"), matching(root, "layers/*") + matching(root, "replaced/*"), leftovers(root)
     sizes = {path: bytes_in([path]) for paths in kinds for path in paths}
     registry.prune()
     remove_leftovers(registry)

@@ -32,6 +32,7 @@ from cluster._base.config import parse
 from cluster._base.durable import make_folder, replace_file, sync_folder
 from cluster._base.errors import UsageError
 from cluster._base.formats import check_format, version_in
+from cluster._base.listing import matching
 from cluster._base.state_folder import IMAGES, make_private_folder, refuse_foreign
 from cluster._base.trees import sync_trees
 from cluster._containers.images.layer_store import LayerStore
@@ -95,7 +96,7 @@ class Registry:
 
     def references(self) -> list[Reference]:
         self._check_usable()
-        return sorted(map(_reference_of, self.root.glob("tags/*:*")))
+        return sorted(map(_reference_of, matching(self.root, "tags/*:*")))
 
     def find(self, reference: Reference) -> StoredImage | None:
         """UsageError if the image is damaged."""
@@ -133,7 +134,7 @@ class Registry:
         with self._changing() as work:
             held = self._held()
             kept = {link.resolve().name for link in self.root.glob("tags/*")} | held
-            for folder in list(self.root.glob("ids/*")):
+            for folder in matching(self.root, "ids/*"):
                 if folder.name not in kept:
                     folder.rename(work / folder.name)
             for link in (*self.root.glob("digests/*"), *self.root.glob("holders/*")):
@@ -141,7 +142,7 @@ class Registry:
                     link.unlink()
             # A load, pull or build in progress may count on any layer. A damaged image may have any, too.
             with suppress(BlockingIOError, UsageError), self.locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
-                images = [image for folder in self.root.glob("ids/*") if (image := _read(folder))]
+                images = [image for folder in matching(self.root, "ids/*") if (image := _read(folder))]
                 used = {name for image in images for name in image.config.layers}
                 mounted = {name for image in images if image.folder.name in held for name in image.config.layers}
                 LayerStore(self.root).discard(work, used=used, mounted=mounted)

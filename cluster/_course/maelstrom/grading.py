@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries
 from cluster._course.labs.definition import Check, Lab
 from cluster._course.labs.grading import Grade, Score, hidden_seeds, ungraded
 from cluster._course.labs.process.client import one_line
@@ -120,7 +121,7 @@ def _workplace(folder: Path, *, shared: bool) -> Iterator[tuple[Path, Path]]:
 
 def _find_command(folder: Path) -> list[str]:
     """Returns the command for the program named `run` or `node`, or for the only program. Raises UsageError."""
-    programs = [p for p in sorted(folder.iterdir()) if p.is_file() and (p.suffix in INTERPRETERS or _is_program(p))]
+    programs = [p for p in entries(folder) if p.is_file() and (p.suffix in INTERPRETERS or _is_program(p))]
     choices = ([p for p in programs if p.stem == stem] for stem in ("run", "node", "main"))
     # A program with a `#!` line is meant to be started, and its helper modules have none.
     chosen = next(filter(None, choices), list(filter(_is_program, programs)) or programs)

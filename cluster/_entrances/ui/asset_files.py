@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from cluster._base.listing import entries
+
 TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 OWN, REPORT = Path(__file__).with_name("assets"), Path(__file__).parents[2] / "_experiments" / "report" / "assets"
 SHARED = (
@@ -13,5 +15,5 @@ SHARED = (
 
 
 def asset_files() -> dict[str, Path]:
-    files = (*sorted(OWN.iterdir()), *(REPORT / name for name in SHARED))
+    files = (*entries(OWN), *(REPORT / name for name in SHARED))
     return {file.name: file for file in files if file.suffix in TYPES}

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries
 from cluster._experiments.campaign import artifacts, scenario_job
 from cluster._experiments.campaign.artifacts import Minimal
 from cluster._experiments.campaign.campaign import Campaign
@@ -217,7 +218,7 @@ def check_new_folder(name: str) -> None:
         existing = next(each for each in (folder, *folder.absolute().parents) if each.exists() or each.is_symlink())
         if not existing.is_dir():
             raise UsageError(f"{existing} is no folder", place="--out", remedy=remedy)
-        if existing == folder and any(folder.iterdir()):
+        if existing == folder and entries(folder):
             raise UsageError(f"{name} is not empty", place="--out", remedy=remedy)
     except OSError as error:
         raise UsageError(f"{name}: {error.strerror}", place="--out", remedy=remedy) from None

@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+from cluster._base.listing import is_macos_metadata
+
 _NUMBER = "0.1.0"
 """The version in pyproject.toml, which an installation lacks, as a plain clone lacks the installer's records."""
 _ONLY_IN_A_WHEEL = ("cluster/labs/course", "cluster/scenarios")
@@ -33,7 +35,7 @@ def _modules(folder: Path, prefix: str) -> Iterator[tuple[str, Path]]:
     """Yields each file with its relative name, in order. `rglob` and `relative_to` cost as much as the digest."""
     for path in sorted(folder.iterdir(), key=lambda path: path.name):
         name = f"{prefix}/{path.name}"
-        if path.name == "__pycache__" or name in _ONLY_IN_A_WHEEL:
+        if path.name == "__pycache__" or name in _ONLY_IN_A_WHEEL or is_macos_metadata(path.name):
             continue
         if name.endswith(".py"):
             yield name, path

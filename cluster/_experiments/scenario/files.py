@@ -12,6 +12,7 @@ from typing import Any
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._base.program import command_line, program
 from cluster._experiments.scenario import application, krkn, reader, yaml_source
 from cluster._experiments.scenario.model import Scenario
@@ -127,7 +128,7 @@ def _is_experiment(part: YamlPart) -> bool:
 
 def shipped() -> list[Path]:
     """Returns the files of the shipped scenarios that need no real software. The outages come last."""
-    return [*sorted(SHIPPED.glob("*.yaml")), *sorted(OUTAGES.glob("*.yaml"), key=name_of)]
+    return [*matching(SHIPPED, "*.yaml"), *sorted(matching(OUTAGES, "*.yaml"), key=name_of)]
 
 
 def name_of(file: Path) -> str:
@@ -141,12 +142,12 @@ def is_outage(scenario: Scenario) -> bool:
 
 def listed() -> dict[str, Path]:
     """Returns the files that `scenario list` shows, by the names that `run` takes. Those on real software come last."""
-    return {name_of(file): file for file in (*shipped(), *sorted(SHIPPED.glob("real/*.yaml")))}
+    return {name_of(file): file for file in (*shipped(), *matching(SHIPPED, "real/*.yaml"))}
 
 
 def shelf() -> dict[str, Path]:
     """Returns the hunts in real systems by their names, such as real/etcd/weak."""
-    found = sorted(file.relative_to(SHIPPED) for file in SHIPPED.glob("real/*/*.yaml"))
+    found = sorted(file.relative_to(SHIPPED) for file in matching(SHIPPED, "real/*/*.yaml"))
     return {str(file.with_suffix("")): SHIPPED / file for file in found if "manifest" not in str(file)}
 
 
@@ -157,7 +158,7 @@ def find(path: str | Path) -> Path:
         return file
     names = listed() | shelf()
     for folder in ("scale", "hunt", "operator"):  # these take minutes or need helm, so they are not listed
-        names |= {f"{folder}/{file.stem}": file for file in SHIPPED.glob(f"{folder}/*.yaml")}
+        names |= {f"{folder}/{file.stem}": file for file in matching(SHIPPED, f"{folder}/*.yaml")}
     if str(path) in names:
         return names[str(path)]
     if file.is_dir():

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from cluster._base.cluster_names import HUB
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._experiments.scenario import stated_use, yaml_source
 from cluster._experiments.scenario.model import CheckSpec, Condition, Step, Target, Workload
 from cluster._experiments.scenario.yaml_source import Problems, YamlPart
@@ -134,13 +135,13 @@ class ParseContext:
                     return read_text(file), path
             except (OSError, ValueError) as error:
                 raise UsageError(f"{path!r} cannot be read: {error}") from None
-        there = [f.name for base in bases if base.is_dir() for f in sorted(base.glob("*.yaml"))]
+        there = [f.name for base in bases if base.is_dir() for f in matching(base, "*.yaml")]
         raise UsageError(f"there is no manifest {path!r}", remedy=yaml_source.suggest(path, there))
 
 
 def manifests_in(folder: Path) -> list[Path]:
     """Returns the files that `kubectl apply -f FOLDER` would read."""
-    return sorted(file for file in folder.glob("*") if file.suffix in (".yaml", ".yml", ".json"))
+    return [file for file in matching(folder, "*") if file.suffix in (".yaml", ".yml", ".json")]
 
 
 def expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:

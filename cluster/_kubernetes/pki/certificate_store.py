@@ -22,6 +22,7 @@ from pathlib import Path
 
 from cluster._base.durable import make_folder, replace_file
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._base.program import cluster_command
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.ca import (
@@ -74,7 +75,7 @@ class CertificateStore:
         return cluster_command(self.directory.parent, "certs", "renew")
 
     def names(self) -> list[str]:
-        return sorted(path.stem for path in self.directory.glob("*.crt"))
+        return sorted(path.stem for path in matching(self.directory, "*.crt"))
 
     def read_info(self, name: str) -> CertificateInfo:
         return parse_certificate(self.cert_path(name).read_bytes(), str(self.cert_path(name)))

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE, is_private
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._library.connection.session import SPEC, SPEC_COPY, load_spec, save_spec, suggest
 from cluster._library.doctor.finding import Finding, some
 from cluster._library.lifecycle.certificates import KUBECONFIG, PKI
@@ -85,7 +86,7 @@ def check_writable(layout: Layout) -> Iterator[Finding]:
     if space.f_flag & os.ST_RDONLY:
         yield Finding("error", "folder", f"{top} is on a read-only file system", "mount it for writing")
         return
-    for path in (top, *(root / name for name in (*FOLDERS, PKI)), *root.glob("data/*-[0-9]")):
+    for path in (top, *(root / name for name in (*FOLDERS, PKI)), *matching(root, "data/*-[0-9]")):
         if os.path.lexists(path) and not path.is_dir():
             yield Finding("error", "folder", f"{path} is not a folder", "move it away")
         elif os.path.exists(path) and not os.access(path, os.R_OK | os.W_OK | os.X_OK):
@@ -104,7 +105,7 @@ def check_writable(layout: Layout) -> Iterator[Finding]:
 
 
 def _make_room(layout: Layout) -> None:
-    for path in layout.root.glob("log/*.log.[0-9]"):
+    for path in matching(layout.root, "log/*.log.[0-9]"):
         path.unlink()
     nothing = Retention(boots=0, commands=0, journal_bytes=0)
     if is_running(layout):
@@ -115,7 +116,8 @@ def _make_room(layout: Layout) -> None:
 
 def check_private(where: Path) -> Iterator[Finding]:
     keys = (KUBECONFIG, f"{PKI}/**/*.key", f"{PKI}/encryption.yaml", f"{PKI}/tokens.csv")
-    shown = [path for path in (where, *(p for name in keys for p in where.glob(name))) if path.stat().st_mode & 0o077]
+    files = [file for pattern in keys for file in matching(where, pattern)]
+    shown = [path for path in (where, *files) if path.stat().st_mode & 0o077]
 
     def hide() -> None:
         for path in shown:
@@ -130,7 +132,7 @@ def check_leftovers(layout: Layout) -> Iterator[Finding]:
     """Of a cluster that is down."""
     root = layout.root
     sockets = [path for path in (layout.control, layout.containers, layout.page) if path.exists()]
-    left = [*sockets, *root.glob("*.aside"), *root.glob(f"{PKI}/**/*.aside")]
+    left = [*sockets, *matching(root, "*.aside"), *matching(root, f"{PKI}/**/*.aside")]
 
     def remove() -> None:
         lock = layout.take_lock()

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, SERVICE_ACCOUNT_KEY, CertificateStore
 from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.pki.token_keys import TokenKeys
@@ -50,7 +51,7 @@ def check_keys(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
     elif started:
         remedy = f"{back}; `up` makes a new key for new Secrets"
         yield Finding("warning", "keys", f"{file} is missing", remedy, "Secrets cannot be read without their key")
-    for path in sorted(Layout.of(where).bus_keys.glob("*.key")) if spec.bus_curve else ():
+    for path in matching(Layout.of(where).bus_keys, "*.key") if spec.bus_curve else ():
         try:
             if path.stat().st_size:
                 KeyPair.read(path)

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries
 from cluster._base.state_search import visible_clusters
 from cluster._experiments.execution import federation
 from cluster._experiments.execution.context import gather_all
@@ -53,7 +54,7 @@ def plan(where: Path, request: Request) -> Plan:
     layout = Layout.of(where)
     layout.refuse_member("cannot be a hub")
     restart = boot.is_hub(where)
-    if not restart and where.exists() and any(where.iterdir()):
+    if not restart and where.exists() and entries(where):
         remedy = f"give the hub another --cluster, or remove that cluster with {suggest(where, 'down --wipe')}"
         raise UsageError(f"there is a cluster {where.name!r} already, which is no hub", remedy=remedy, status=1)
     if restart and is_running(layout):

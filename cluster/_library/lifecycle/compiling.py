@@ -19,6 +19,7 @@ from cluster._base import compiled
 from cluster._base.compiled import COMPILER, LIBRARY, MYPY_RELEASE, ROOT, build
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries
 
 _PACKAGES = ("cluster", "nodes", "store")
 _SHOWN_LINES = 15
@@ -89,7 +90,7 @@ def _failure(problem: str, remedy: str, output: Sequence[str] = ()) -> UsageErro
 
 def _add_to_record() -> None:
     """Lists the new files among the installed ones, so that an upgrade or an uninstall removes them too."""
-    files = [(LIBRARY / path.name).as_posix() for path in sorted((ROOT / LIBRARY).iterdir())]
+    files = [(LIBRARY / path.name).as_posix() for path in entries(ROOT / LIBRARY)]
     for record in ROOT.glob("capstan-*.dist-info/RECORD"):
         rows = csv.reader(record.read_text("utf-8").splitlines())
         text = io.StringIO()

@@ -13,6 +13,7 @@ import yaml
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries
 from cluster._library.notices import notice
 from cluster._library.objects.kinds import BUILT_IN, may_be_custom
 
@@ -89,7 +90,7 @@ def _texts(path: str) -> Iterator[tuple[str, str]]:
         return
     place = Path(path)
     if place.is_dir():
-        files = sorted(f for f in place.iterdir() if f.suffix in SUFFIXES)
+        files = [file for file in entries(place) if file.suffix in SUFFIXES]
         if not files:
             raise UsageError("no .yaml, .yml or .json file in this folder", place=path)
         for file in files:

@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._base.state_folder import make_private_folder
 from cluster._containers.images import transfer
 from cluster._containers.images.leftovers import is_locked, working_in
@@ -99,7 +100,7 @@ class Workspace:
             self._until_installed.enter_context(self._images.locked("transfer.lock", fcntl.LOCK_EX | fcntl.LOCK_NB))
         except BlockingIOError:
             return None
-        for left in [each for each in self._folder.parent.glob("*") if not is_locked(each)]:  # by a killed worker
+        for left in [each for each in matching(self._folder.parent, "*") if not is_locked(each)]:  # by a killed worker
             _remove(left)
         self._folder.mkdir(parents=True)
         self._until_closed.enter_context(working_in(self._folder))

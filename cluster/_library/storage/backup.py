@@ -19,6 +19,7 @@ from typing import Any
 from cluster._base.config import UPSTREAM, ClusterSpec
 from cluster._base.durable import sync_file, sync_folder
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.listing import entries
 from cluster._base.printable import printable
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.pki import encryption_at_rest
@@ -410,7 +411,7 @@ def _subnet_for(where: Path, spec: ClusterSpec) -> int:
 
 def _require_empty(layout: Layout) -> None:
     for name in member_folders(layout):
-        if any(layout.data(name).iterdir()):
+        if entries(layout.data(name)):
             remedy = f"{suggest(layout.root, 'down --wipe')} first if it is not needed any more, or another --cluster"
             raise UsageError("there is data already", place=str(layout.data(name)), remedy=remedy, status=1)
 

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
+from cluster._base.listing import is_macos_metadata, matching
 from cluster._base.program import program
 from cluster._survive.application import stand_ins
 from cluster._survive.sources import charts, rendering
@@ -122,9 +123,10 @@ def _files_near(chart: Path) -> Iterator[Path]:
     for folder, folders, names in os.walk(chart):
         folders[:] = sorted(name for name in folders if name not in _NO_VALUES and not name.startswith("."))
         files = (Path(folder, name) for name in sorted(names) if name.endswith((".yaml", ".yml")))
+        files = (file for file in files if not is_macos_metadata(file.name))
         yield from (file for file in files if file.is_file() and file not in (chart / VALUES, chart / "Chart.yaml"))
     if chart.name:
-        yield from filter(Path.is_file, sorted(chart.parent.glob("*values*.y*ml")))
+        yield from filter(Path.is_file, matching(chart.parent, "*values*.y*ml"))
 
 
 def _refusal(error: UsageError, given: Helm, working: Helm, chart: Path) -> Unusable:

@@ -13,6 +13,7 @@ from typing import Any
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
+from cluster._base.listing import is_macos_metadata
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 
 Key = tuple[str, ...]
@@ -98,7 +99,7 @@ def texts_of(chart: Path) -> Iterator[tuple[PurePosixPath, str]]:
     for folder, folders, names in os.walk(chart, followlinks=True):  # helm follows links too
         folders[:] = sorted(name for name in folders if not name.startswith("."))
         for file in (Path(folder, name) for name in sorted(names) if name.endswith(_READ)):
-            if file.is_file():
+            if file.is_file() and not is_macos_metadata(file.name):
                 yield from _opened(PurePosixPath(file.relative_to(chart)), file.read_bytes())
 
 

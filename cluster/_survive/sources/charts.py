@@ -14,6 +14,7 @@ from pathlib import Path
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.meta import Object, annotations_of, dict_or_empty, list_or_empty
 from cluster._survive.application.model import Manifest
@@ -168,7 +169,7 @@ def subcharts_beside(chart: Path) -> list[Path]:
     for repository in _repositories(chart):
         if repository.startswith("file://"):
             folders.append(chart / repository.removeprefix("file://"))
-    folders += sorted(chart.glob("charts/*"))  # these may be links
+    folders += matching(chart, "charts/*")  # these may be links
     return [Path(os.path.realpath(folder)) for folder in folders]
 
 

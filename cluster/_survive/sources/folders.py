@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
 
+from cluster._base.listing import entries
 from cluster._library.objects.manifests import SUFFIXES
 from cluster._survive.sources import packages
 from cluster._survive.sources.left_out import Reason
@@ -110,12 +111,12 @@ def _users_entries(folder: Path, top: Path, contents: Contents) -> list[Path]:
 def _entries(folder: Path, contents: Contents) -> list[Path]:
     """Returns the files that may be manifests, and then the folders."""
     try:
-        entries = sorted(folder.iterdir())
+        listed = entries(folder)
     except OSError:
         contents.left_out[folder] = Reason.UNREADABLE
         return []
     files, folders = [], []
-    for entry in entries:
+    for entry in listed:
         if os.path.isdir(entry):
             folders.append(entry)
         elif _is_listed(entry) or _is_unrendered(entry):

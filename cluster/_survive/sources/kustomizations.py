@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._base.program import program
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 from cluster._survive.sources import charts, inflation, rendering
@@ -161,7 +162,7 @@ def _include_chart(folder: Path, entry: Object, home: Path, found: Kustomization
             found.links[chart] = real
         found.charts.add(real)
         found.folders.add(real)
-        for file in sorted(real.rglob("*")):
+        for file in matching(real, "**/*"):
             if file.is_file() and ".git" not in file.parts:
                 _include_file(folder, file, found)
     elif entry.get("repo"):

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._base.program import program
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.meta import Object, dict_or_empty
@@ -374,7 +375,7 @@ class _Reader:
     def _note_chart(self, chart: Path) -> None:
         if not self._sources.release and _UNNAMED not in self.account.remarks:
             self.account.remarks.append(_UNNAMED)
-        files = sorted(filter(is_for_production, chart.glob("*values*.y*ml")))
+        files = list(filter(is_for_production, matching(chart, "*values*.y*ml")))
         if files and not self._sources.values:
             self.account.remarks.append(f"A chart was rendered without {files[0]}; --values adds that file.")
         elif not self._sources.values and not self._sources.settings and _DEFAULTS not in self.account.remarks:

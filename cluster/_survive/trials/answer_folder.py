@@ -15,6 +15,7 @@ from pathlib import Path
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries
 from cluster._base.state_folder import RUNS, STATE, make_output_folder
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._library.experiments.run_folders import new_folder
@@ -75,7 +76,7 @@ def _leftovers_in(folder: Path) -> list[Path]:
     if not folder.is_dir() or os.path.lexists(folder / ANSWER):
         raise refusal
     index = index_of(folder)
-    files = [file for file in folder.iterdir() if file.name != INDEX]
+    files = [file for file in entries(folder) if file.name != INDEX]
     for file in files:
         if file.suffix == _HALF_WRITTEN and file.stem in index:
             continue

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._world.journal import Reader, Record, frame, merge
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.os_errors import explain
@@ -43,7 +44,7 @@ class JournalFile(NamedTuple):
 
 
 def journal_files(folder: Path) -> list[JournalFile]:
-    matches = filter(None, map(_NAME.fullmatch, os.listdir(folder) if folder.is_dir() else ()))
+    matches = filter(None, (_NAME.fullmatch(path.name) for path in matching(folder, "*")))
     return sorted(JournalFile(m[1], int(m[2]), not m[3], int(m[4] or 0), folder / m[0]) for m in matches)
 
 

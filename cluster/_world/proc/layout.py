@@ -28,6 +28,7 @@ from cluster._base.cluster_names import in_world, split
 from cluster._base.durable import replace_file, sync_folder
 from cluster._base.errors import UsageError
 from cluster._base.formats import check_format, version_in
+from cluster._base.listing import matching
 from cluster._base.program import cluster_command
 from cluster._base.state_folder import PRIVATE, make_private_folder
 from cluster._world.in_process import IN_PROCESS
@@ -118,7 +119,7 @@ class Layout:
     def members(self) -> dict[str, Layout]:
         """Returns the folders of a hub's members, by name."""
         found = {}
-        for path in sorted(self.root.glob(f"{_MEMBERS}/*")):
+        for path in matching(self.root, f"{_MEMBERS}/*"):
             member = Layout(self.root.parent / path.name if path.is_symlink() else path)
             if member.member and member.world.root.samefile(self.root):
                 found[path.name] = member

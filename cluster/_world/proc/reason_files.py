@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster._base.framing import HEAD
+from cluster._base.listing import matching
 from cluster._world.journal import Record, frame
 from cluster._world.wire import WireError, unpack
 
@@ -69,8 +70,7 @@ def note_fault(folder: Path, now: float, event: str, data: Mapping[str, Any]) ->
 
 
 def hosts_in(folder: Path) -> list[str]:
-    names = os.listdir(folder) if folder.is_dir() else ()
-    return sorted({name.removesuffix(OLD) for name in names} - {FAULTS})
+    return sorted({path.name.removesuffix(OLD) for path in matching(folder, "*")} - {FAULTS})
 
 
 def forget(folder: Path, host: str) -> None:

@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from cluster._base.listing import entries
 from cluster._world.proc import reason_files
 from cluster._world.proc.boots import FORGOTTEN, BootCounter
 from cluster._world.proc.journal import JournalFile, journal_files
@@ -52,5 +53,6 @@ def clear_old(layout: Layout, live: Mapping[str, int], limits: Retention) -> Non
 def _clients_that_left(layout: Layout, live: Mapping[str, int]) -> list[str]:
     """The latest first. Unlike a host, a client has neither a log nor, once it has left, a disk."""
     logs = {name.removesuffix(".log") for name in os.listdir(layout.root / "log")}
-    names = set(os.listdir(layout.root / "boots")) - {FORGOTTEN, *live, *logs, *os.listdir(layout.root / "data")}
+    names = {path.name for path in entries(layout.root / "boots")}
+    names -= {FORGOTTEN, *live, *logs, *os.listdir(layout.root / "data")}
     return sorted(names, key=lambda name: ((layout.root / "boots" / name).stat().st_mtime, name), reverse=True)

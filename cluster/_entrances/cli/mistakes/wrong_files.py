@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._entrances.cli.mistakes.answers import Answers
 from cluster._entrances.cli.typed_line import TypedLine
 
@@ -88,7 +89,7 @@ def _sort_of_folder(folder: Path) -> Sort | None:
         return Sort.KUSTOMIZE
     if (folder / "run.json").exists():  # a run keeps copies of its manifests
         return None
-    sorts = {sort_of(file) for file in folder.glob("*.y*ml") if file.is_file()}
+    sorts = {sort_of(file) for file in matching(folder, "*.y*ml") if file.is_file()}
     return Sort.MANIFESTS if sorts == {Sort.MANIFESTS} else None
 
 

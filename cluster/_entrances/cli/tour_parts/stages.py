@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._base.listing import matching
 from cluster._entrances.cli.tour_parts.report import TourReport
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, name_of, uid_of
@@ -105,7 +106,7 @@ async def stop_processes(tour: TourReport, where: Path, endpoints: Sequence[Endp
         down(where)
     left = [pid for pid in pids if _alive(pid)]
     taken = [f"{ip}:{port}" for ip, port in endpoints if not is_free(ip, port)]
-    sockets = [p.name for p in (where / "run").glob("*.sock")] if (where / "run").exists() else []
+    sockets = [path.name for path in matching(where, "run/*.sock")]
     tour.data["down"] = {"ended": len(pids) - len(left), "left": left, "ports": taken, "sockets": sockets}
     tour.expect(not left, f"{len(pids) - len(left)} processes ended, {len(left)} are left")
     tour.expect(

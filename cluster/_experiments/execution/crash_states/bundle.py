@@ -24,6 +24,7 @@ from typing import Any, NamedTuple, cast
 from cluster._base.durable import make_folder, replace_file, replacing
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
+from cluster._base.listing import entries
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.crash_states import headline, where_possible
 from cluster._experiments.execution.crash_states.disk import write_sparsely
@@ -83,7 +84,7 @@ def pack(folder: Path, archive: Path, *, is_private: bool) -> None:
         replacing(archive, PRIVATE if is_private else ORDINARY) as file,
         tarfile.open(fileobj=file, mode="w:gz", compresslevel=1, format=tarfile.PAX_FORMAT) as tar,
     ):
-        for volume in sorted(folder.iterdir()):
+        for volume in entries(folder):
             _pack_tree(tar, volume, volume.name)
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.listing import is_macos_metadata
 from cluster._kubernetes.api.meta import Object, namespace_of
 from cluster._kubernetes.api.patch import merge
 from cluster._kubernetes.api.selectors import Selector, from_label_selector
@@ -191,4 +192,4 @@ def _paths_from(start: Path) -> Iterator[Path]:
     yield start
     for above, folders, files in os.walk(start):
         folders[:] = [name for name in folders if not name.startswith(".")]
-        yield from (Path(above, name) for name in (*folders, *files))
+        yield from (Path(above, name) for name in (*folders, *files) if not is_macos_metadata(name))

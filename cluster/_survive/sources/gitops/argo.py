@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from cluster._base.documents.reader import read_text
+from cluster._base.listing import entries, matching
 from cluster._kubernetes.api.meta import Object, annotations_of, name_of
 from cluster._kubernetes.api.patch import merge
 from cluster._kubernetes.api.version import RELEASE
@@ -154,8 +155,8 @@ def _path_of_values(name: str, plain: Declared, source: Object, checkout: Checko
 
 
 def _matching(top: Path, file: Path) -> list[Path]:
-    matching = [] if os.path.exists(file) else sorted(glob.glob(str(file), recursive=True))
-    return [below(top, os.path.relpath(each, top)) for each in matching] or [file]
+    found = [] if os.path.exists(file) else sorted(glob.glob(str(file), recursive=True))
+    return [below(top, os.path.relpath(each, top)) for each in found] or [file]
 
 
 def _expanded(text: str, plain: Declared, source: Object) -> str:
@@ -213,7 +214,7 @@ def _image(text: str) -> Object:
 
 
 def _files(folder: Path, options: Object) -> Iterator[Path]:
-    for file in sorted(folder.rglob("*") if options.get("recurse") else folder.iterdir()):
+    for file in matching(folder, "**/*") if options.get("recurse") else entries(folder):
         inner = file.relative_to(folder)
         if ".capstan" in inner.parts or _fits(str(inner), text_of(options.get("exclude"))):
             continue

@@ -12,6 +12,7 @@ from functools import partial, reduce
 from pathlib import Path
 
 from cluster._base.documents.reader import read_text
+from cluster._base.listing import entries
 from cluster._kubernetes.api.meta import Object, annotations_of, name_of, namespace_of
 from cluster._kubernetes.api.patch import merge
 from cluster._survive.application import stand_ins
@@ -212,7 +213,7 @@ def _entries(folder: Path, rules: Sequence[tuple[Path, str]], overriding: Sequen
         yield folder
         return
     rules = [*rules, *_rules_in(folder)]
-    for entry in sorted(folder.iterdir()):
+    for entry in entries(folder):
         if entry.is_dir() and not entry.is_symlink() and not file_in(entry):
             yield from _entries(entry, rules, overriding)
         elif _is_ignored(entry, [*rules, *overriding]):

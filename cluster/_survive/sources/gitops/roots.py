@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._kubernetes.api.meta import name_of
 from cluster._survive.application.model import Manifest
 from cluster._survive.application.unread import object_name
@@ -102,7 +103,7 @@ class Roots:
 
     def _values_of(self, chart: Path) -> list[Path]:
         """Returns the files for each environment, if the chart has one for production. Else its defaults are that."""
-        files = sorted(chart.glob("*values*.y*ml"))
+        files = matching(chart, "*values*.y*ml")
         production = list(filter(is_for_production, files))
         others = [file for file in files if production and is_for_tests(file.name)]
         return [file for file in (*production, *others) if not self._account.leave_out_unwanted(file)]

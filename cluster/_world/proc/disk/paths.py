@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 
 from cluster._base.durable import sync_folder
+from cluster._base.listing import is_macos_metadata
 
 ASIDE = ".aside"
 """Folder of replacements that are not finished; emptied at boot."""
@@ -28,7 +29,7 @@ class DiskPaths:
             if ASIDE in folders:
                 folders.remove(ASIDE)
             base = Path(folder).relative_to(self._top)
-            found += [str(base / file) for file in files]
+            found += [str(base / file) for file in files if not is_macos_metadata(file)]
         return sorted(name for name in found if name.startswith(prefix))
 
     def path_of(self, name: str) -> Path:

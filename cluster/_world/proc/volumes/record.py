@@ -18,6 +18,8 @@ from typing import Literal, NamedTuple
 
 import msgpack
 
+from cluster._base.listing import entries
+
 CALLS, DATA, BEGIN, UNSYNCED = "calls", "data", "begin", "unsynced"
 MOST_CALLS, MOST_BYTES = 200_000, 2 << 30
 """The limits of one disk's record. The bytes include the files from before it."""
@@ -57,7 +59,7 @@ class Record:
     """Reads a record, as often as is needed and without keeping it in memory."""
 
     def __init__(self, folder: Path) -> None:
-        self._disks = sorted(folder.iterdir())
+        self._disks = entries(folder)
         self._data: dict[str, Path] = {}
         self._begin = max((float((disk / BEGIN).read_text()) for disk in self._disks), default=0.0)
 

@@ -16,6 +16,7 @@ from dataclasses import asdict, dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
 
+from cluster._base.listing import matching
 from cluster._base.state_folder import make_subfolder
 from cluster._world.container_rules import DAMAGES, SYNC_WAYS, CrashPoint, VolumeFault, out_of_reach_effect
 from cluster._world.faults import POD, Rule, to_data
@@ -378,7 +379,7 @@ class VolumeServers:
 
     def _fork(self, scratch: str, serve: _Serve, on_end: Callable[[_Process], None]) -> _Process:
         if scratch not in self._cleared:  # of a cluster that was killed
-            for left in Path(scratch).glob("*"):
+            for left in matching(Path(scratch), "*"):
                 settle_put_back(os.fsencode(left))
             remove_tree(Path(scratch))
             self._cleared.add(scratch)
