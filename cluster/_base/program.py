@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shlex
 import shutil
 import sys
@@ -29,6 +30,25 @@ def program() -> str:
 def typed_name() -> str:
     """Returns the words that were given to `called_as`, or ""."""
     return _name
+
+
+def typed_python(argument: str) -> str:
+    """Returns the word that has started this Python, which got `argument` in the place of that word."""
+    if ".app/Contents/MacOS/" not in argument:
+        name = os.path.basename(argument)  # pyenv and its like put a path in place of the typed word
+        return name if shutil.which(name) == argument else argument
+    # A framework build for macOS, such as Homebrew's, names a program inside its bundle, which knows no virtual
+    # environment. The typed word is lost, so any word that starts this Python will do.
+    for name in ("python3", os.path.basename(sys.executable)):
+        if (found := shutil.which(name)) and _is_this_python(found):
+            return name
+    return sys.executable
+
+
+def _is_this_python(path: str) -> bool:
+    if sys.prefix != sys.base_prefix:  # the Pythons of all virtual environments are links to the same file
+        return os.path.samefile(os.path.dirname(path), os.path.dirname(sys.executable))
+    return os.path.samefile(path, sys.executable)
 
 
 def program_anywhere() -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import time
@@ -36,10 +37,12 @@ def _cpu_wait() -> float:
 
 
 class ProcClock:
-    """Real time with the machine's skew."""
+    """Real time with the machine's skew, and the time of the host's event loop."""
 
-    def __init__(self, network: NetworkState) -> None:
+    def __init__(self, network: NetworkState, loop: asyncio.AbstractEventLoop) -> None:
         self._network = network
+        self._loop = loop
+        self._loop_ahead = loop.time() - time.monotonic()
 
     def now(self) -> float:
         now = self._network.time()
@@ -47,9 +50,20 @@ class ProcClock:
         return now + offset + (now - since) * (rate - 1.0)
 
     def monotonic(self) -> float:
-        """Like the loop's time, which however stands still during a turn."""
-        loop = self._network.drifting_loop
-        return time.monotonic() if loop is None else loop.time()
+        """Returns the loop's time, with the fraction of a millisecond that uvloop leaves out.
+
+        Components compare this with `loop.time()` and pass it to `call_at`, so `time.monotonic` alone will not do. On
+        macOS uvloop's clock counts the time for which the machine has slept, and Python's does not. After a night's
+        sleep every deadline would be hours overdue, and a leader whose Lease has lapsed would go on writing.
+        """
+        coarse = self._loop.time()
+        if self._network.drifting_loop is not None:
+            return coarse
+        fine = time.monotonic() + self._loop_ahead
+        if fine >= coarse:
+            return fine
+        self._loop_ahead += coarse - fine
+        return coarse
 
 
 class ProcLinks:
@@ -152,7 +166,7 @@ def _open_host(
         name=name,
         machine=settings["machine"],
         boot=boot,
-        clock=ProcClock(network),
+        clock=ProcClock(network, bus.loop),
         rng=Random(f"{seed}/{name}/{boot}"),
         bus=bus,
         ports=bus,

@@ -5,6 +5,7 @@
     new processes   are forked, with all imported       start a new Python (`supervisor/spawn.py`)
     pods            containers, processes, simulated    simulated
     other processes are read in /proc, or by psutil     are read by psutil (`process_table.py`, `os_process.py`)
+    waits for cores are read in /proc                   are read by proc_pid_rusage (`libproc.py`)
     a sync          is fsync or fdatasync               is F_FULLFSYNC (`cluster/_base/durable.py`)
 
 Code that runs on both asks `IS_LINUX`. It compares `sys.platform` itself only around a name that one of them lacks,

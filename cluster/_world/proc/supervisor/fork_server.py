@@ -254,12 +254,12 @@ class ForkServer:
 
     def _wait(self) -> tuple[int, int, Any] | None:
         """Reap one child: (pid, status, rusage). A container's process group is killed before, while the zombie of its
-        leader still holds the group's number (where the platform has waitid)."""
+        leader still holds the group's number."""
         try:
-            if not hasattr(os, "waitid"):
+            if sys.platform != "linux":
+                # There are no containers here. The waitid of macOS also reports a child that is only paused, and the
+                # wait4 below would then block until that child has ended.
                 ended = os.wait4(-1, os.WNOHANG)
-                if ended[0] and self._containers.ends_its_group(ended[0]):
-                    kill_group(ended[0])
                 return ended if ended[0] else None
             found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             if found is None:

@@ -182,14 +182,21 @@ def descendants(pid: int) -> list[int]:
 
 
 class CoreTimes(NamedTuple):
-    """The seconds for which a process's main thread has run so far, and for which it has waited for a core."""
+    """The seconds for which a process has run so far, and for which it has waited for a core.
+
+    Linux counts its main thread, and macOS all of its threads."""
 
     ran: float
     waited: float
 
 
 def core_times(pid: int) -> CoreTimes | None:
-    """Returns None if the process has ended, or if the kernel keeps no such statistics, as that of macOS."""
+    """Returns None if the process has ended, or if the kernel keeps no such statistics."""
+    if sys.platform == "darwin":
+        from cluster._world.proc.platform.libproc import ran_and_waited
+
+        seconds = ran_and_waited(pid)
+        return CoreTimes(*seconds) if seconds else None
     try:
         with open(f"/proc/{pid}/schedstat", "rb", buffering=0) as statistics:
             ran, waited, _ = statistics.read(99).split()

@@ -17,6 +17,7 @@ from cluster._base.name_ranges import listed
 from cluster._world.proc.boots import BootCounter
 from cluster._world.proc.journal import MAX_BYTES
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform import IS_LINUX
 from cluster._world.proc.platform.endpoints import bus_ports, local_ip
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol
 from cluster._world.proc.supervisor.os_process import children
@@ -269,7 +270,14 @@ def _key_name(record: HostRecord) -> str:
 
 
 def is_free(ip: str, port: int) -> bool:
-    """Whether a socket can be bound there now."""
+    """Returns whether a server can listen there now, without taking connections from another one."""
+    if IS_LINUX:
+        return _can_bind(ip, port)
+    # With SO_REUSEADDR, macOS refuses only the very same address, and so overlooks a server on all addresses.
+    return _can_bind(ip, port) and _can_bind("0.0.0.0", port)
+
+
+def _can_bind(ip: str, port: int) -> bool:
     with socket.socket() as sock:
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:

@@ -84,7 +84,7 @@ class VersionPage:
     def __init__(self, path: Path) -> None:
         fd = os.open(path, os.O_RDWR | os.O_CLOEXEC)
         try:
-            self._map = mmap.mmap(fd, mmap.PAGESIZE)
+            self._map = mmap.mmap(fd, 0)  # the whole file, since a page has 16 or 64 KB on some machines
         finally:
             os.close(fd)
         self.cell = memoryview(self._map).cast("Q")
