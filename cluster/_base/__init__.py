@@ -11,8 +11,11 @@ ticks                           lets the periodic work of several processes fall
 oom                             chooses the container that the kernel kills on a full node
 documents                       reads and writes YAML and JSON, with the place of each value
 printable, spreadsheet          keep users' text from acting on a terminal, and in a CSV file
+secret_notes                    collects the secret values that a command learns, for its terminal
 protobuf                        writes the wire format of Protocol Buffers
 durable, trees                  write files, and sync whole trees, so that they survive a loss of power
+listing                         lists folders without the files that macOS leaves in them
+expendable_thread, lifeline     a thread that can be left behind when it blocks; ends a worker with its command
 framing, spool                  records with checksums; sequences too long for memory
 state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
 state_search                    finds a cluster and its images from a subfolder

@@ -14,5 +14,7 @@ doctor          what is wrong with a cluster, and what mends it
 federation      several clusters under a hub
 real_hunt       hunts on real containers
 notebook        shows a cluster in a notebook
+output_filter.py  masks secret values on their way to a terminal or a page
+private_files.py  writes a file that has to keep a secret value
 notices.py      the one place where the library writes to the terminal
 """

@@ -19,6 +19,7 @@ import yaml
 from cluster._base.documents import encoding, json_events, remedies, scalars
 from cluster._base.documents.composer import NULL, STR, TAG, TAGS, Composer, Malformed, Rules
 from cluster._base.errors import UsageError
+from cluster._base.secret_notes import note_document
 
 MAX_BYTES = 64 << 20
 KUBECTL = Rules()
@@ -44,8 +45,13 @@ def read_text(file: Path) -> str:
 
 
 def read_stream(stream: IO[bytes], place: str) -> str:
+    text = _decoded(stream.read(MAX_BYTES + 1), place)
+    note_document(text)
+    return text
+
+
+def _decoded(data: bytes, place: str) -> str:
     """Letters of a legacy code page may stand in comments, where they change nothing."""
-    data = stream.read(MAX_BYTES + 1)
     if len(data) > MAX_BYTES:
         raise UsageError(f"larger than {MAX_BYTES >> 20} MiB", place=place, remedy="split the file")
     try:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
     "Cluster": {
         "up": ("lifecycle", "Start a cluster and wait until its nodes are Ready."),
@@ -96,3 +98,15 @@ FIRST_HELP = {
 """The commands that `capstan --help` shows, in the order in which a newcomer wants them."""
 AS_KUBECTL = frozenset(SECTIONS["Objects, as with kubectl"]) - {"placement"}
 """The commands that kubectl has too."""
+SHOWING_VALUES = frozenset(
+    {"get", "logs", "exec", "container logs", "container exec", "run-on", "scenario show", "scenario convert"}
+)
+"""These commands exist to hand out an object, a program's output or a file as it is. So their standard output keeps
+secret values, while that of every other command is masked."""
+
+
+def shows_values(args: Sequence[str]) -> bool:
+    is_our_record = any(word.partition("=")[0] in ("--component", "--journal", "--run") for word in args)
+    if args and args[0] == "logs" and is_our_record:
+        return False
+    return any(" ".join(args[:length]) in SHOWING_VALUES for length in (1, 2))

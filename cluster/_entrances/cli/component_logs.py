@@ -21,16 +21,19 @@ POLL = 0.2
 
 async def print_component_log(cluster: str, flags: Mapping[str, Any]) -> int:
     """`flags` are those of `logs`: component, journal, follow, tail (-1: all lines), since (seconds back, or None)."""
+    from cluster._library.explanation.stored_secrets import secrets_in_folder  # the log of a pod does without it
+
     layout = Layout.of(folder(cluster))
     refuse_supervisor_in_gym(layout, flags["component"])
     simulated = simulated_time(layout.root)
     now = time.time() if simulated is None else simulated.wall
     log = ComponentLog(layout, flags["component"], journal=flags["journal"])
+    secrets = secrets_in_folder(layout.root)
     begin = 0.0 if flags["since"] is None else now - flags["since"]
     tail = None if flags["tail"] < 0 else flags["tail"]
     shown = deque((text for at, text in log.new_lines() if at >= begin), maxlen=tail)
     for text in shown:
-        print(text)
+        print(secrets.in_text(text))
     if not shown:
         print(f"no lines in {', '.join(map(str, log.paths()))}", file=sys.stderr)
     follow = flags["follow"]
@@ -40,5 +43,5 @@ async def print_component_log(cluster: str, flags: Mapping[str, Any]) -> int:
         await asyncio.sleep(POLL)
         refuse_supervisor_in_gym(layout, flags["component"])
         for _, text in log.new_lines():
-            print(text)
+            print(secrets.in_text(text))
     return 0

@@ -38,6 +38,8 @@ _SECONDS = "{:.6f}".format
 
 
 async def print_journal(cluster: str, flags: Flags) -> int:
+    from cluster._library.explanation.stored_secrets import secrets_in_folder  # the log of a pod does without it
+
     if flags["bodies"] and not flags["follow"]:
         raise UsageError("a journal keeps no bodies", place="--bodies", remedy="add --follow, or --run DIR")
     layout = Layout.of(folder(cluster))
@@ -47,13 +49,15 @@ async def print_journal(cluster: str, flags: Flags) -> int:
     wanted = _filter_of(flags, hosts, journals, layout.member)
     is_one_host = len(wanted.hosts) == 1 and wanted.hosts[0] in hosts
     only_host = wanted.hosts[0] if is_one_host else ""
+    secrets = secrets_in_folder(layout.root)
     if flags["follow"] and not any(flags[name] for name in ("component", "peer", "kind")):
         print(NARROWING, file=sys.stderr)
     async with AsyncExitStack() as stack:
         capture = await _begin_capture(stack, layout, wanted) if flags["follow"] else None
         view = stack.enter_context(closing(JournalView(layout, wanted)))
         if _shows_past(flags):
-            _print_past(_allowed(view.earlier(), layout, only_host), Lines(wanted, clock=clock), flags, now, journals)
+            past = map(secrets.in_record, _allowed(view.earlier(), layout, only_host))
+            _print_past(past, Lines(wanted, clock=clock), flags, now, journals)
         is_up = flags["follow"]
         while is_up:
             sys.stdout.flush()
@@ -66,7 +70,7 @@ async def print_journal(cluster: str, flags: Flags) -> int:
                 print(f"note: records of {host} are left out, because they came too fast", file=sys.stderr)
             lines = Lines(wanted, capture.body_of if capture else None, flags["bodies"], clock)
             for record in records:
-                print(lines.of(record))
+                print(lines.of(secrets.in_record(record)))
     return 0
 
 
@@ -81,7 +85,7 @@ def print_journal_of_run(place: Path, flags: Flags) -> int:
     wanted = _filter_of(flags, {record[2] for record in run.records}, place)
     since = 0.0 if flags["since"] is None else run.meta.seconds - flags["since"]
     body_of = ReplayedBodies(place, run, wanted, since).body_of if flags["bodies"] else None
-    joined = Summaries().join(run.records)
+    joined = Summaries().join(run.for_showing().records)
     records: Iterable[Record] = (r for r in joined if wanted.has_host(r[2]) and wanted.has_record(r))
     if run.meta.world != "sim":
         records = sorted(records, key=itemgetter(0))

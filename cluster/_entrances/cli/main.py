@@ -20,12 +20,14 @@ from pathlib import Path
 import click
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.printable import printable
 from cluster._base.program import cluster_command, named_cluster, program, split_folder, typed_name
 from cluster._base.state_search import find_cluster
 from cluster._entrances.cli.command_table import COMMANDS as COMMANDS
 from cluster._entrances.cli.command_table import FIRST_HELP
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._entrances.cli.help import print_version, write_commands, write_examples
+from cluster._entrances.cli.terminal import filtering
 from cluster._world.proc.os_errors import explain
 from cluster._world.wire import WireError
 
@@ -85,7 +87,7 @@ def main(args: Sequence[str], raises_import_errors: bool = False) -> int:
     if folder is not None and not (os.path.isdir(folder) and os.access(folder, os.X_OK)):
         return _print_error(f"-C: {str(folder)!r} is not a folder that you can enter", 2)
     folder = folder and folder.absolute()
-    with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt():
+    with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt(), filtering(args):
         return _run(args, folder, raises_import_errors)
 
 
@@ -144,7 +146,10 @@ def _run(args: Sequence[str], folder: Path | None, raises_import_errors: bool) -
         return _print_error(str(error) + _hints(error), max(error.status, broken))
     except StatusError as error:
         return _print_error(_describe(error, "", args) + _hints(error), broken)
-    except (KeyboardInterrupt, click.Abort):
+    except (KeyboardInterrupt, click.Abort) as interruption:
+        # Click raises Abort from the KeyboardInterrupt, whose note names the user's line that was running.
+        for note in getattr(interruption.__cause__ or interruption, "__notes__", ()):
+            print(printable(f"interrupted: {note}"), file=sys.stderr)
         return INTERRUPTED
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # so that the last flush does not fail

@@ -14,10 +14,13 @@ from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.notes import notes
 from cluster._experiments.scenario.yaml_source import FileError
+from cluster._library.notices import notice
+from cluster._library.private_files import write_unmasked
 from cluster._library.spec.option_names import cluster_option, renamed
 
 
@@ -75,7 +78,7 @@ def show_command(
     if world and seed is None:
         raise UsageError("is for the plan of a seed", place="--world", remedy="add --seed N")
     if output == "yaml" and seed is None and not manifests and not url:
-        print(read_text(files.find(name)), end="")
+        _print_unmasked(read_text(files.find(name)))
         return 0
     if manifests or url:
         scenario = files.load_with_application(name, CHECKS, manifests, url, None, own_cluster=True)
@@ -90,9 +93,9 @@ def show_command(
     if output == "json":
         from cluster._experiments.scenario import writer as scenario_writer
 
-        print(json.dumps(scenario_writer.scenario_to_dict(scenario), indent=2, ensure_ascii=False))
+        _print_unmasked(json.dumps(scenario_writer.scenario_to_dict(scenario), indent=2, ensure_ascii=False) + "\n")
     else:
-        print(scenario.text, end="")
+        _print_unmasked(scenario.text)
     return 0
 
 
@@ -100,6 +103,7 @@ def show_command(
 @click.argument("paths", nargs=-1, required=True, metavar="FILE...")
 def check_command(paths: tuple[str, ...]) -> int:
     """Check files for mistakes, and print one a line. Exit status 2 if there is any."""
+    from cluster._experiments.execution import known_secrets
     from cluster._library.experiments.requirements import with_own_images
 
     wrong = 0
@@ -118,8 +122,9 @@ def check_command(paths: tuple[str, ...]) -> int:
             wrong += 1
             print(*_of_other_sort(path) or [error], file=sys.stderr)
         else:
+            title = known_secrets.of_scenario(scenario).in_text(scenario.title)
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
-            print(f"{path}: {scenario.title}: {entries}, {checks}{' and a nemesis' if scenario.nemesis else ''}")
+            print(f"{path}: {title}: {entries}, {checks}{' and a nemesis' if scenario.nemesis else ''}")
             for place, note in (*((path, note) for note in files.conversion_notes(scenario)), *notes(scenario)):
                 print(printable(f"{place}: note: {note}"))
     return 2 if wrong else 0
@@ -190,11 +195,17 @@ def convert_command(path: str, form: str, target: str, launcher: str, cluster: s
     return 0
 
 
+def _print_unmasked(text: str) -> None:
+    print(text, end="")
+    if Secrets.of_text(text):
+        notice("warning: this output holds the values of Secrets, passwords or tokens; keep it private")
+
+
 def _write(path: str, text: str) -> None:
     if path == "-":
-        print(text, end="")
+        _print_unmasked(text)
         return
     try:
-        Path(path).write_text(text, encoding="utf-8")
+        write_unmasked(Path(path), text, replaces=True)
     except OSError as error:
         raise UsageError(str(error.strerror or error), place=path, remedy="name a file that can be written") from None

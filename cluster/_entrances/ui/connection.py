@@ -28,6 +28,7 @@ from cluster._entrances.ui.watched import Watched
 from cluster._entrances.ui.watches import Watches
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.execution.context import RunContext
+from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.report.beliefs import HUB_KINDS
 from cluster._experiments.scenario.model import ClusterShape, MemberShape
 from cluster._experiments.scenario.semantics import POD_ADDONS
@@ -85,8 +86,13 @@ class Connection:
         self.clients = Clients(self.context, picture)
         more = (*HUB_KINDS, *POLICIES) if session.spec.federation else ()
         client = None if session.spec.only else self.context.api_client(rpc)
+        self._secrets = Secrets()
+        """The server masks what this learns in all that it sends."""
+        self._secrets.add_records(session.spec)
+        # A page with its own simulator has no server, and one more watch would change what its links repeat.
+        learning = None if self.world.layout.control in IN_PROCESS else self._secrets
         self.watches = Watches(
-            client, picture, session.spec.timing, self.world.time, more, origin=self.world.time_origin
+            client, picture, session.spec.timing, self.world.time, more, origin=self.world.time_origin, secrets=learning
         )
         sources = partial(self._sources, picture, self.context)
         self._requests = Requests(self.watches.cache, picture, self.world.layout.network, sources)
@@ -155,7 +161,9 @@ class Connection:
             if name not in self._members:
                 context, take = self.context.in_cluster(name), partial(self._picture.member_object, name)
                 client = context.api_client((await context.client()).rpc)
-                watches = Watches(client, picture, context.spec.timing, self.world.time, (), take)
+                watches = Watches(
+                    client, picture, context.spec.timing, self.world.time, (), take, secrets=self._secrets
+                )
                 requests = Requests(watches.cache, picture, layout.network, partial(self._sources, picture, context))
                 dating = partial(self._date_election, picture, layout.members().get(name, layout))
                 task = group.create_task(_run_all(watches.run, requests.run, dating))
@@ -219,6 +227,8 @@ class Connection:
 
     def _take_records(self, now: float) -> None:
         records = self._tail.read()
+        if self.session.spec.added:
+            self._secrets.add_decisions(records)
         self._picture.records(now, records)
         if self.time is not None:
             is_slow = self.time["stopped"] or (self.time["speed"] != FASTEST and float(self.time["speed"]) <= SLOW)

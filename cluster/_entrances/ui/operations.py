@@ -240,8 +240,7 @@ class Operations:
         async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
             if body.id != "save":
                 return await cluster_time.carry_out(session, body.id, body.text)
-            path = _write_new(body.name, await TimeControl(session).scenario(_checked_name(body.name)))
-        return {"text": f"saved as {path}", "command": command_line("run", path)}
+            return _save_as_new(body.name, await TimeControl(session).scenario(_checked_name(body.name)))
 
     async def _switch_clients(self, body: Body) -> None:
         self.live(body.cluster).connection.clients.switch(body.on)
@@ -295,8 +294,7 @@ class Operations:
         return draft.text(body.name)
 
     async def _save(self, body: Body) -> dict[str, str]:
-        path = _write_new(body.name, self._draft(body))
-        return {"text": f"saved as {path}", "command": command_line("run", path)}
+        return _save_as_new(body.name, self._draft(body))
 
     async def _run(self, body: Body) -> dict[str, str]:
         """The shipped scenario `id`, or the draft. `on`: in the cluster that the page shows."""
@@ -330,11 +328,13 @@ def _checked_name(name: str) -> str:
     return name
 
 
-def _write_new(name: str, text: str) -> Path:
-    """NAME.yaml in the working directory, or NAME-2.yaml and so on: no file is overwritten."""
+def _save_as_new(name: str, text: str) -> dict[str, str]:
+    """Writes NAME.yaml in the working directory, or NAME-2.yaml and so on: no file is overwritten."""
+    from cluster._library.private_files import write_unmasked  # a browser starts without this import
+
     for number in count(1):
         path = Path.cwd() / (f"{name}.yaml" if number == 1 else f"{name}-{number}.yaml")
-        with suppress(FileExistsError), path.open("x", encoding="utf-8") as file:
-            file.write(text)
+        with suppress(FileExistsError):
+            warning = write_unmasked(path, text)
             break
-    return path
+    return {"text": "; ".join(filter(None, (f"saved as {path}", warning))), "command": command_line("run", path)}

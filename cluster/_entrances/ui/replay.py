@@ -34,6 +34,7 @@ STATES = {"boot": "running", "resume": "running", "pause": "paused", "crash": "d
 
 
 def history_of(run: Run) -> History:
+    run = run.for_showing()
     replay, history = _Replay(run), History(math.inf)
     picture = replay.picture
     is_long_and_sorted = isinstance(run.records, Spool) and run.meta.world == "sim"

@@ -18,6 +18,7 @@ from aiohttp import WSCloseCode, web
 
 from cluster._base.config import parse
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.secret_notes import SecretNotes, collecting
 from cluster._entrances.ui.asset_files import TYPES, asset_files
 from cluster._entrances.ui.guards import ADDRESS, REPORT_POLICY, TOKEN_HEADER, Guards, add_headers
 from cluster._entrances.ui.history import encode
@@ -25,15 +26,21 @@ from cluster._entrances.ui.live import Live
 from cluster._entrances.ui.operations import Body, Operations
 from cluster._entrances.ui.stream import send_changes
 from cluster._library.experiments.runs import COMPARISON, PAGE
+from cluster._library.output_filter import OutputFilter
 
 GRACE = 3.0
 """Seconds without any page after which faults are healed: loading the page again takes less."""
 HEARTBEAT = 30.0
 MAX_BODY = 1 << 20
+_JSON = "application/json"
+_MANIFEST = "manifest"
+"""This operation hands out an object as it is, like `get -o yaml`."""
 
 
 class Server:
-    def __init__(self, cluster: str, guards: Guards, *, read_only: bool) -> None:
+    def __init__(self, cluster: str, guards: Guards, *, read_only: bool, secrets: SecretNotes | None = None) -> None:
+        """The values that are noted in `secrets` are masked in all that a page is sent."""
+        self._filter = OutputFilter(secrets or SecretNotes())
         self._guards = guards
         self._read_only = read_only
         self._operations = Operations(cluster, self._notify)
@@ -79,11 +86,13 @@ class Server:
         if self._read_only and name not in operations.reading:
             raise web.HTTPForbidden(text="this page is read-only; start it without --read-only")
         try:
-            return _json({"result": await operation(_body(await request.read()))})
+            answer = {"result": await operation(_body(await request.read()))}
         except (UsageError, StatusError, OSError) as error:
-            return _json({"error": str(error) or "no answer in time"})
+            answer = {"error": str(error) or "no answer in time"}
         finally:
             self._plan_rest()
+        text = orjson.dumps(answer).decode()
+        return web.Response(text=text if name == _MANIFEST else self._filter.masked(text), content_type=_JSON)
 
     async def _stream(self, request: web.Request) -> web.WebSocketResponse:
         page = web.WebSocketResponse(heartbeat=HEARTBEAT, max_msg_size=4096, compress=False)
@@ -113,8 +122,12 @@ class Server:
             await asyncio.wait((self._resting,))
         live.open()
         about = {"page": encode({"cluster": live.name, "member": member, "readOnly": self._read_only, "grace": GRACE})}
+
+        async def send(text: str) -> None:
+            await page.send_str(self._filter.masked(text))
+
         with suppress(ConnectionError):
-            await send_changes(lambda: self._operations.state(live) | about, changed, page.send_str)
+            await send_changes(lambda: self._operations.state(live) | about, changed, send)
 
     def _plan_rest(self) -> None:
         if self._timer is not None:
@@ -140,7 +153,7 @@ def _body(data: bytes | str) -> Body:
 
 
 def _json(value: Any) -> web.Response:
-    return web.Response(body=orjson.dumps(value), content_type="application/json")
+    return web.Response(body=orjson.dumps(value), content_type=_JSON)
 
 
 @asynccontextmanager
@@ -150,9 +163,10 @@ async def serving(cluster: str, port: int, on_used: Callable[[str], None], *, re
         listener = socket.create_server((ADDRESS, port))
     except OSError as error:
         raise UsageError(str(error.strerror), place="--port", remedy="leave it out for a free one", status=1) from None
-    with listener:
+    with listener, collecting() as secrets:
         guards = Guards(listener.getsockname()[1], on_used)
-        runner = web.AppRunner(Server(cluster, guards, read_only=read_only).app, access_log=None, shutdown_timeout=1.0)
+        server = Server(cluster, guards, read_only=read_only, secrets=secrets)
+        runner = web.AppRunner(server.app, access_log=None, shutdown_timeout=1.0)
         await runner.setup()
         try:
             await web.SockSite(runner, listener).start()

@@ -11,6 +11,7 @@ from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._entrances.ui.objects import KEPT
 from cluster._entrances.ui.picture import HIDDEN, Picture
+from cluster._experiments.history.secret_values import NOT_OF_HELM, Secrets
 from cluster._kubernetes.api.meta import Object, parse_time
 from cluster._kubernetes.client.cache import Cache
 from cluster._kubernetes.client.client import Client
@@ -33,8 +34,10 @@ class Watches:
         _take: Callable[..., None] | None = None,
         *,
         origin: float = 0.0,
+        secrets: Secrets | None = None,
     ) -> None:
-        """`origin` is the wall time at which `now` was 0."""
+        """`origin` is the wall time at which `now` was 0. `secrets` learns the values of the cluster's objects."""
+        self._secrets = secrets
         self._origin = origin
         self.cache = Cache()
         self._take = _take or picture.api_object
@@ -48,12 +51,24 @@ class Watches:
         self._informers = {}
         if client is None:  # a cluster of added hosts alone has no API
             return
+        if secrets is not None:  # they are not part of the picture, nor of the cache from which a draft is made
+            self._informers["Secret"] = Informer(client, "Secret", scope=("", "", NOT_OF_HELM))
+            self._informers["Secret"].skip_unreadable = True
+            self._informers["Secret"].on_change(partial(self._learn, "Secret"))
         for kind in ("Node", "Lease", *KEPT, "Endpoints", "Event", *_more):
             scope = ("kube-system" if kind == "Lease" else "", "", "")
             self._informers[kind] = Informer(client, kind, scope=scope, cache=self.cache)
             self.cache.on_change(kind, partial(self._changed, kind))
 
+    def _learn(self, kind: str, old: Object | None, new: Object | None) -> None:
+        if self._secrets is None or new is None:
+            return
+        if old is None or "spec" not in new or old.get("spec") != new["spec"]:  # most changes are those of a status
+            self._secrets.add_objects(kind, [new])
+
     def _changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        if kind in KEPT:
+            self._learn(kind, old, new)
         time = self._last_change = self._now()
         obj = new or old or {}
         if kind == "Event" and not self._informers[kind].has_synced:

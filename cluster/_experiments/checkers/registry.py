@@ -194,7 +194,8 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
     for request in checks:
         finding = _find(grounds, request.check, _options_of(request, clock, run.meta), revisions)
         results.append(CheckResult(_with_workload(finding, request, checks), request.expect, request.because))
-    return _verdict(grounds, tuple(results))
+    verdict = _verdict(grounds, tuple(results))
+    return verdict if run.secrets is None else run.secrets.in_value(verdict)
 
 
 def judge_history(run: Run, request: CheckRequest, clock: Clock | None = None) -> Finding:

@@ -4,37 +4,24 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import replace
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.workloads.secret_headers import secret_values
 from cluster._experiments.history.secret_values import NOT_OF_HELM, Secrets
-from cluster._experiments.scenario.model import Condition, Scenario
-from cluster._experiments.scenario.semantics import walk_steps
+from cluster._experiments.scenario.model import Scenario
 
 TIMEOUT = 2.0
 """Seconds by which an API that does not answer delays the end of a run."""
 
 
 def of_scenario(scenario: Scenario) -> Secrets:
-    """Returns the secret values of a scenario, with those of the manifests that it only names."""
-    shape, steps = scenario.shape, list(walk_steps(scenario.entries))
-    asked = [*scenario.steady.conditions]
-    for step in steps:
-        asked += [part for part in (step.when, step.until, step.args.get("condition")) if isinstance(part, Condition)]
-    secrets = Secrets(
-        [scenario.title, scenario.teaches],
-        shape.objects,
-        [member.objects for member in (shape.members or {}).values()],
-        [asdict(variant) for variant in scenario.controls],
-        [asdict(chart) for chart in shape.charts],
-        [asdict(workload) for workload in scenario.workloads],
-        [check.options for check in scenario.checks],
-        [step.args for step in steps],
-        [condition.text for condition in asked],
-    )
+    """Returns the secret values in all fields of a scenario, with those of the manifests that it only names."""
+    secrets = Secrets()
+    # The file's text is no field of its own, and its comments would make secrets of ordinary words.
+    secrets.add_records(replace(scenario, text=""))
     secrets.add_values(value for workload in scenario.workloads for value in secret_values(workload))
     return secrets
 

@@ -5,6 +5,7 @@
     history.msgpack      operations of the clients
     journal.msgpack      messages and events of the hosts
     events.msgpack       changes that the observers saw
+    secrets.json         the secret values that the msgpack files have, if any, so that their readers can mask them
     verdict.json         results of the checks
     log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
     log/clients/         CLIENT.log, the standard error of each own client, in the same form
@@ -22,6 +23,7 @@ masked (`history.secret_values`).
 from __future__ import annotations
 
 import json
+import mmap
 import platform
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -36,6 +38,7 @@ from cluster._base.cluster_names import check_member_name
 from cluster._base.durable import make_folder, replacing
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
+from cluster._base.listing import matching
 from cluster._base.state_folder import make_output_folder
 from cluster._base.trees import sync_trees
 from cluster._experiments.checkers.checker import Verdict
@@ -73,6 +76,7 @@ FORMAT = 1
 CHUNK = 1 << 20
 SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
 HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
+QUOTED = "secrets.json"
 _POD_LOGS, _CLIENT_LOGS, _PREVIOUS = "log/pods", "log/clients", ".previous"
 _MEMBERS = "members"
 _BY_UMASK = 0o666
@@ -124,6 +128,9 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     _write_observed(directory, run, mode)
     for name, member in run.members.items():
         _write_observed(directory / _MEMBERS / name, member, mode)
+    if isinstance(run.secrets, Secrets):
+        _write_quoted(directory, run.secrets)
+        _make_logs_private(directory)
     if verdict is not None:
         _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
     _write_summary(directory, run, place)
@@ -173,10 +180,31 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         contacts=contacts,
         masked_scenario=data.get("maskedScenario", ""),
     )
-    # Earlier releases masked nothing, or only the values of Secrets.
-    is_masked = meta.has_secrets and data.get("masksCredentials")
-    secrets = Secrets() if is_masked else Secrets.of_text(run.scenario)
+    # The journal is never masked, and earlier releases masked less of the rest.
+    secrets = _secrets_of(run, directory)
     return secrets.in_run(run), _verdict(directory / VERDICT, secrets)
+
+
+def _secrets_of(run: Run, directory: Path) -> Secrets:
+    secrets = Secrets.of_text(run.scenario)
+    if (directory / QUOTED).exists():
+        secrets.add_values(map(str, _read_json(directory / QUOTED).get("values", ())))
+    if secrets or run.meta.has_secrets:  # the pods have the names that stay readable
+        pods = EVENT_SPOOLING.select(run.events, ("Pod",))
+        secrets.add_objects("Pod", (event.object for event in pods if event.type == "ADDED"))
+    return secrets
+
+
+def _write_quoted(directory: Path, secrets: Secrets) -> None:
+    """Lists the secret values that the raw records have. The scenario's text lacks those of its manifests and of a
+    running cluster. Other values are left out, so that the folder holds no secret that it did not hold anyway."""
+    quoted: set[str] = set()
+    for path in (*directory.glob("*.msgpack"), *directory.glob(f"{_MEMBERS}/*/{EVENTS}")):
+        if path.stat().st_size:
+            with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
+                quoted |= secrets.values_in(data.find)
+    if quoted:
+        _write_text(directory / QUOTED, json.dumps({"values": sorted(quoted)}, indent=1) + "\n", PRIVATE)
 
 
 def _member(directory: Path, name: str, row: dict[str, Any]) -> MemberRecord:
@@ -226,7 +254,7 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
     }
     if run.masked_scenario:
         data["maskedScenario"] = run.masked_scenario
-        data["masksCredentials"] = True
+        data["masksCredentials"] = True  # earlier releases read this
     if run.members:
         data[_MEMBERS] = {name: _member_summary(member) for name, member in run.members.items()}
     _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))
@@ -387,8 +415,7 @@ def recorded_verdict(directory: Path) -> Verdict | None:
 def _verdict(path: Path, secrets: Secrets) -> Verdict | None:
     if not path.exists():
         return None
-    data = _read_json(path)
-    return from_data(secrets.in_verdict(data) if secrets else data, str(path))
+    return secrets.in_value(from_data(_read_json(path), str(path)))
 
 
 # ── logs of containers ───────────────────────────────────────────────────────────────────────────────────────
@@ -401,6 +428,13 @@ def _write_logs(directory: Path, logs: Iterable[ContainerLog], mode: int) -> Non
     # A run may have thousands of logs, so they are synced together, before run.json calls the run complete.
     if (top := directory / Path(_POD_LOGS).parent).is_dir():
         sync_trees([top])
+
+
+def _make_logs_private(directory: Path) -> None:
+    """Real processes have written their own logs, by the umask."""
+    for path in (*directory.glob("log/**/*"), *directory.glob(f"{_MEMBERS}/*/log/**/*")):
+        if path.is_file() and not path.is_symlink():
+            path.chmod(PRIVATE)
 
 
 def _write_printed(directory: Path, run: Run, mode: int) -> None:
@@ -416,7 +450,7 @@ def _write_lines(path: Path, lines: Iterable[tuple[float, str]], mode: int) -> N
 
 def _read_logs(directory: Path) -> tuple[ContainerLog, ...]:
     logs, pods = [], directory / _POD_LOGS
-    for path in (*pods.glob("*/*/*.log"), *(directory / _CLIENT_LOGS).glob("*.log")):
+    for path in (*matching(pods, "*/*/*.log"), *matching(directory / _CLIENT_LOGS, "*.log")):
         lines = re.findall(r"^(-?\d+\.\d+) (.*)", path.read_bytes().decode(errors="replace"), re.MULTILINE)
         pod = path.parent.relative_to(pods).as_posix() if path.is_relative_to(pods) else ""
         container = path.stem.removesuffix(_PREVIOUS)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from operator import attrgetter, eq, ge, gt, le, lt, ne
-from typing import Any, Literal
+from typing import Any, Literal, Protocol, TypeVar
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.spool import Spooling
@@ -23,11 +23,22 @@ from cluster._experiments.history.fault_record import Proof as Proof
 from cluster._experiments.history.fault_table import NATURES, UNKNOWN, Nature
 from cluster._experiments.history.intervals import RequestInterval
 from cluster._experiments.history.record import Operation
-from cluster._world.journal import Record
+from cluster._world.journal import JOURNAL_SPOOLING, Record
 
 AT_ONCE = 0.1
 """A fault that is undone within so many seconds was healed at once: few clients send a request in that time."""
 COMPARE: Mapping[str, Callable[[Any, Any], bool]] = {"=": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
+
+
+_Value = TypeVar("_Value")
+
+
+class SecretFilter(Protocol):
+    """What the readers of a run need of `secret_values.Secrets`."""
+
+    def in_text(self, text: str) -> str: ...
+    def in_value(self, value: _Value) -> _Value: ...
+    def in_record(self, record: Record) -> Record: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -373,6 +384,14 @@ class Run:
     """The scenario's text without secret values, which is the one to show. It is empty if there are none."""
     intervals: tuple[RequestInterval, ...] = field(default=(), compare=False)
     """The outcomes of computed requests. A run's folder keeps only the operations that were made from them."""
+    secrets: SecretFilter | None = field(default=None, compare=False)
+    """Masks what is made from the `records`, which checks need as they were. It is None if the run has no secret."""
+
+    def for_showing(self) -> Run:
+        """Returns the run with the secret values in its `records` masked, which is no longer fit to be judged."""
+        if self.secrets is None:
+            return self
+        return replace(self, records=JOURNAL_SPOOLING.derive(self.records, map(self.secrets.in_record, self.records)))
 
     def __post_init__(self) -> None:
         """What one fault did depends on those after it, and only the run has them all."""

@@ -18,13 +18,11 @@ from itertools import pairwise
 from typing import Any
 from urllib.parse import unquote
 
-from cluster._base.documents import reader
-from cluster._base.documents.composer import Rules
+from cluster._base.added_hosts import MOST_HOSTS
 from cluster._base.errors import UsageError
 from cluster._experiments.history.credentials import credentials_in, is_credential, is_credential_argument
 from cluster._experiments.history.secret_search import MASK, MIN_LENGTH, with_masks, within_base64
 
-_AS_WRITTEN = Rules(as_written=True)
 _SECRET = r"secrets?(?:\.[\w.]*)?/"
 _NAMES_SECRET = re.compile(_SECRET, re.IGNORECASE)
 _COMPARISON = re.compile(
@@ -143,6 +141,8 @@ class SecretPlaces:
                 return self._in_chart_values(value, is_sensitive=False)
             case "secretGenerator" if isinstance(value, list):
                 return [self._in_generator(generator) for generator in value]
+            case "add" | "added" if isinstance(value, Mapping) and all(map(_is_added_hosts, value.values())):
+                return {kind: self._in_added_hosts(kind, hosts) for kind, hosts in value.items()}
             case "openAPIV3Schema":  # it describes fields such as `password`, and has no values of them
                 return value
             case "value":
@@ -152,6 +152,11 @@ class SecretPlaces:
                 is_blind = "op" in data and _PATCHED_BLINDLY.search(str(data.get("path")))
                 return self._blank(masked) if is_blind else masked
         return self.masked(value, f"{path}.{key}")
+
+    def _in_added_hosts(self, kind: str, hosts: Any) -> Any:
+        """Hosts may well be called `token`, and an argument such as `token_holder` may name one of them."""
+        self.names.update(f"{kind}-{number}" for number in range(MOST_HOSTS))
+        return self.masked(hosts)
 
     def _in_secret(self, secret: Any) -> Any:
         if not isinstance(secret, Mapping):
@@ -226,6 +231,10 @@ class SecretPlaces:
         return with_masks(text, (credential.span for credential in found))
 
 
+def _is_added_hosts(data: Any) -> bool:
+    return ".py" in str(data.get("run") if isinstance(data, Mapping) else data)
+
+
 def without_compared_values(text: str) -> str:
     """Masks the values with which the conditions in a text compare a Secret's data."""
     return _COMPARISON.sub(rf"\1{MASK}", text)
@@ -233,8 +242,13 @@ def without_compared_values(text: str) -> str:
 
 def documents_in(text: str) -> list[Any]:
     """Returns the data of a text, or nothing if it is not YAML."""
+    # These import yaml, which `why` does without.
+    from cluster._base.documents import reader
+    from cluster._base.documents.composer import Rules
+
+    rules = Rules(as_written=True)
     try:
-        return [reader.value_of(node, "", _AS_WRITTEN) for node in reader.parse(text, "", _AS_WRITTEN).documents]
+        return [reader.value_of(node, "", rules) for node in reader.parse(text, "", rules).documents]
     except UsageError:
         return []
 

@@ -4,17 +4,23 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from urllib.parse import quote, quote_plus
 
 MASK = "***"
 MIN_LENGTH = 6
 """A shorter value is masked only by its place. In free text, masking `1` or `true` would garble every other line."""
-_COMMON_WORDS = ("default", "kube-system", "master", "worker", "password", "secret")
+_COMMON_WORDS = (
+    *("default", "kube-system", "master", "worker", "password", "secret"),
+    *("leader", "running", "stopped", "unknown", "violated"),
+)
 """Ordinary messages have these words, so a mask in their place would both garble them and give the value away."""
 _LONGEST_PIECE = 128
 """A longer value is searched for in pieces, which bounds the work at each character of a text."""
-_REMEMBERED_TEXTS = 8192
+_REMEMBERED_TEXTS, _LONGEST_REMEMBERED = 8192, 4096
+_FEW_STARTS = 64
+"""For up to so many beginnings of values, one search for each is faster than one look at each character."""
+_ELLIPSES = ("...", "…")
 
 
 class SecretSearch:
@@ -55,6 +61,8 @@ class SecretSearch:
     def masked(self, text: str) -> str:
         if not self._value_of_piece:
             return text
+        if len(text) > _LONGEST_REMEMBERED:
+            return with_masks(text, self._spans(text))
         if text not in self._masked:  # errors and the fields of objects repeat
             if len(self._masked) >= _REMEMBERED_TEXTS:
                 self._masked.clear()
@@ -62,11 +70,37 @@ class SecretSearch:
         return self._masked[text]
 
     def _spans(self, text: str) -> Iterator[tuple[int, int]]:
-        for start in range(len(text) - MIN_LENGTH + 1):
-            for length in self._lengths_by_start.get(text[start : start + MIN_LENGTH], ()):
+        for start in self._starts(text):
+            for length in self._lengths_by_start[text[start : start + MIN_LENGTH]]:
                 value = self._value_of_piece.get(text[start : start + length])
                 if value is not None and not self.is_part_of_name(value):
                     yield start, start + length
+            yield from self._cut_off(text, start)
+
+    def _starts(self, text: str) -> Iterator[int]:
+        """Yields each place at which the text goes on as a piece begins."""
+        known = self._lengths_by_start
+        if len(known) > _FEW_STARTS:
+            yield from (start for start in range(len(text)) if text[start : start + MIN_LENGTH] in known)
+            return
+        for beginning in known:
+            start = text.find(beginning)
+            while start >= 0:
+                yield start
+                start = text.find(beginning, start + 1)
+
+    def _cut_off(self, text: str, start: int) -> Iterator[tuple[int, int]]:
+        """Yields the span of a value's beginning that an ellipsis follows, as in a sentence that was too long."""
+        for ellipsis in _ELLIPSES:
+            end = text.find(ellipsis, start + MIN_LENGTH, start + _LONGEST_PIECE + len(ellipsis))
+            if end < 0 or self.is_part_of_name(beginning := text[start:end]):
+                continue
+            if any(piece.startswith(beginning) for piece in self._value_of_piece):
+                yield start, end
+
+    def values_in(self, find: Callable[[bytes], int]) -> set[str]:
+        """Returns the values that some data has in any form. `find` is the method of those bytes."""
+        return {value for piece, value in self._value_of_piece.items() if find(piece.encode(errors="replace")) >= 0}
 
 
 def with_masks(text: str, spans: Iterable[tuple[int, int]]) -> str:
@@ -101,6 +135,8 @@ def _forms(value: str) -> Iterator[str]:
     """Yields the ways in which a text may have the value."""
     yield value
     yield json.dumps(value)[1:-1]
+    yield json.dumps(value, ensure_ascii=False)[1:-1]
+    yield json.dumps(json.dumps(value)[1:-1])[1:-1]
     yield repr(value)[1:-1]
     yield quote(value, errors="replace")
     yield quote(value, safe="", errors="replace")

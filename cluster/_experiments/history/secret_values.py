@@ -3,22 +3,25 @@
 `secret_places` finds the values in data, such as a scenario or an object. `secret_search` masks those that were found
 wherever they stand in free text, such as a log or an error.
 
-A run is masked once, when it is built or loaded (`Secrets.in_run`). Checks, reports and summaries see only that run,
-so none of them has to take care. A scenario is written with `mode_for`, because a replay needs its values.
+A run is masked once, when it is built or loaded (`Secrets.in_run`). Only its journal stays as it was: if two hosts
+have decided on different passwords, a check of agreement must not see two equal masks. So the run carries its filter,
+which masks the verdict, the answers of `why` and the journal that a page shows.
+
+Whatever is learnt here is also noted for the command's terminal (`cluster._base.secret_notes`). A scenario is written
+with `mode_for`, because a replay needs its values.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import fields, is_dataclass, replace
 from itertools import pairwise
-from typing import Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
-import yaml
-
-from cluster._base.documents import reader
-from cluster._base.documents.dumper import Dumper
+from cluster._base.added_hosts import AddedHosts
 from cluster._base.errors import UsageError
+from cluster._base.secret_notes import note_values
 from cluster._experiments.history.credentials import credentials_in, is_literal
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import (
@@ -32,6 +35,12 @@ from cluster._experiments.history.run import (
 )
 from cluster._experiments.history.secret_places import SecretPlaces, documents_in, without_compared_values
 from cluster._experiments.history.secret_search import MASK, MIN_LENGTH, SecretSearch
+from cluster._world.decisions import own_words
+from cluster._world.decisions.values import DECISION
+from cluster._world.journal import JOURNAL_SPOOLING, Record
+
+if TYPE_CHECKING:
+    import yaml
 
 PRIVATE, ORDINARY = 0o600, 0o644
 NOT_OF_HELM = "type!=helm.sh/release.v1"
@@ -43,8 +52,15 @@ _PROSE = ("reason", "problem", "summary", "because")
 _COMPARED_ARGS = ("way", "namespace")
 """Checks and explanations compare these texts among the arguments of a fault."""
 _PROSE_OF_META = ("title", "problem", "problem_kind")
+_VOCABULARY = frozenset("outcome expected said about missing kind origin rule check key action type".split())
+"""These fields of a result hold words of ours, which code compares."""
+_QUOTING = frozenset("message error text line output".split())
+"""These fields of a journal's note quote a program, even if they have a single word."""
+_PASSWORD_FACT = re.compile(r"(password|passwd|passphrase|api[-_]?key)$", re.IGNORECASE)
+"""Facts have fewer secret names than settings have, because algorithms pass tokens around and lock keys."""
 
 _Observed = TypeVar("_Observed", Run, MemberRecord)
+_Value = TypeVar("_Value")
 
 
 class _Scalar(NamedTuple):
@@ -82,6 +98,18 @@ class Secrets:
         places.masked(sources)
         self._learn(places)
 
+    def add_records(self, root: Any) -> None:
+        """Learns the values in every field of a dataclass and of those inside it, such as a scenario or a spec."""
+        records = [root]
+        for record in records:  # it grows meanwhile
+            names = [each.name for each in fields(record) if each.compare]  # the others say where it was written
+            self.add({name: _plain(getattr(record, name), records) for name in names})
+
+    def add_decisions(self, records: Iterable[Record]) -> None:
+        """Learns the passwords that the user's hosts have stated as facts, wherever they have got them from."""
+        facts = (fact for record in records for fact in _own_facts(record).items())
+        self.add_values(value for name, value in facts if _is_password_fact(name, value))
+
     def add_objects(self, kind: str, objects: Iterable[Mapping[str, Any]]) -> None:
         """Learns the values in a cluster's objects. Their statuses are left out, because these quote programs, and a
         sentence such as `token: expired` would make a secret of an ordinary word."""
@@ -95,7 +123,9 @@ class Secrets:
 
     def add_names(self, names: Iterable[str]) -> None:
         """Learns names that stay readable even if a Secret has a part of one as its value."""
-        self._search.add((), names)
+        places = SecretPlaces()
+        places.names.update(names)
+        self._learn(places)
 
     def add_file(self, text: str) -> None:
         """Learns the values in the text of a file, also if that does not parse."""
@@ -108,6 +138,10 @@ class Secrets:
     def _learn(self, places: SecretPlaces) -> None:
         self._is_found |= places.has_masked
         self._search.add(places.values, places.names)
+        note_values(places.values, places.names)
+
+    def values_in(self, find: Callable[[bytes], int]) -> set[str]:
+        return self._search.values_in(find)
 
     # ── masking ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -130,11 +164,55 @@ class Secrets:
     def in_message_about_secret(self, body: Any) -> Any:
         return SecretPlaces(self._placeholder).in_message_about_secret(body)
 
-    def in_verdict(self, data: dict[str, Any]) -> Any:
-        return self._in_fields(data, _PROSE)
+    def in_value(self, value: _Value) -> _Value:
+        """Returns a result, such as a verdict or an answer, with the learnt values masked in all its texts."""
+        masked: _Value = self._in_value(value) if self._is_found else value
+        return masked
+
+    def _in_value(self, value: Any, field: str = "") -> Any:
+        if isinstance(value, str):
+            return value if field in _VOCABULARY else self.in_text(value)
+        if isinstance(value, Mapping):  # its keys may be the user's, so they exempt nothing
+            return {self._in_value(key): self._in_value(inner) for key, inner in value.items()}
+        if is_dataclass(value) and not isinstance(value, type):
+            names = [each.name for each in fields(value) if each.init]
+            return replace(value, **{name: self._in_value(getattr(value, name), name) for name in names})
+        if isinstance(value, tuple) and hasattr(value, "_fields"):
+            return type(value)(*map(self._in_value, value, value._fields))
+        if isinstance(value, list | tuple):
+            return type(value)(self._in_value(item, field) for item in value)
+        return value
+
+    def in_record(self, record: Record) -> Record:
+        """Returns a record of the journal without the learnt values. The words that its readers compare stay."""
+        if len(record) != 6 or not isinstance(record[5], Mapping) or not (self._is_found or _own_facts(record)):
+            return record
+        data = self._in_note(record[5])
+        if stated := _own_facts(record):
+            facts = {name: self._in_fact(name, value) for name, value in stated.items()}
+            data["facts"] = {**data["facts"], own_words.FACTS: facts}
+        return (*record[:5], data)
+
+    def _in_fact(self, name: str, value: Any) -> Any:
+        if _is_password_fact(name, value) or (type(value) is int and self.in_text(str(value)) == MASK):
+            return MASK
+        return self._in_value(value)
+
+    def _in_note(self, data: Any, field: str = "") -> Any:
+        if isinstance(data, Mapping):
+            return {key: self._in_note(value, key) for key, value in data.items()}
+        if isinstance(data, list):
+            return [self._in_note(item, field) for item in data]
+        if not isinstance(data, str):
+            return data
+        is_users = field in _QUOTING or " " in data or data.startswith(own_words.PREFIX)
+        return self.in_text(data) if is_users else data
 
     def in_run(self, run: Run) -> Run:
         """Returns the run with its free texts masked. Its `scenario` and the specs of its objects stay as they are."""
+        if run.meta.added:
+            self.add_names(run.meta.machines)
+            self.add_decisions(JOURNAL_SPOOLING.select(run.records, (DECISION,)))
         if not self._is_found:
             return run
         meta = run.meta
@@ -147,9 +225,14 @@ class Secrets:
             strikes=tuple(map(self._in_fault, run.strikes)),
             moments=tuple(map(self._in_moment, run.moments)),
             members={name: self._in_observed(member) for name, member in run.members.items()},
+            secrets=self,
         )
 
     def _in_scenario(self, text: str) -> str:
+        import yaml  # `why` on a cluster does without it, here and below
+
+        from cluster._base.documents.dumper import Dumper
+
         documents = documents_in(text)
         masked = self.in_data(documents)
         if masked == documents:
@@ -237,6 +320,33 @@ def mode_for(scenario: str) -> int:
     return PRIVATE if Secrets.of_text(scenario) else ORDINARY
 
 
+def _plain(value: Any, records: list[Any]) -> Any:
+    """Returns plain data, and moves each dataclass in it to `records`. The keys above one name a host or a member,
+    and must not make its fields look like passwords."""
+    if isinstance(value, AddedHosts):
+        return value.to_data()
+    if is_dataclass(value):
+        records.append(value)
+        return None
+    if isinstance(value, Mapping):
+        return {key: _plain(inner, records) for key, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return [_plain(item, records) for item in value]
+    return value
+
+
+def _own_facts(record: Record) -> Mapping[str, Any]:
+    """Returns the facts that a user's host has stated in this record, if it is such a decision."""
+    if record[4] != DECISION or not record[5]["rule"].startswith(own_words.PREFIX):
+        return {}
+    facts: Mapping[str, Any] = record[5]["facts"][own_words.FACTS]
+    return facts
+
+
+def _is_password_fact(name: str, value: Any) -> bool:
+    return isinstance(value, str) and bool(_PASSWORD_FACT.search(name)) and is_literal(value)
+
+
 def _with_texts(data: Any, change: Callable[[str], str]) -> Any:
     if isinstance(data, Mapping):
         return {key: _with_texts(value, change) for key, value in data.items()}
@@ -247,6 +357,8 @@ def _with_texts(data: Any, change: Callable[[str], str]) -> Any:
 
 def _parsed(text: str) -> list[tuple[yaml.Node, Any]]:
     """Returns each document of a user's file as a node and as data, or nothing if the text is not YAML."""
+    from cluster._base.documents import reader
+
     try:
         return [(node, reader.value_of(node, "")) for node in reader.parse(text.removeprefix("\ufeff"), "").documents]
     except UsageError:
@@ -255,6 +367,8 @@ def _parsed(text: str) -> list[tuple[yaml.Node, Any]]:
 
 def _scalars(node: yaml.Node, data: Any, masked: Any) -> Iterator[_Scalar]:
     """Yields the keys and values below a node, of which `data` and `masked` are the plain and the masked data."""
+    import yaml
+
     if isinstance(node, yaml.MappingNode) and isinstance(masked, dict):
         for key, value in node.value:
             yield _Scalar(key.start_mark.line)

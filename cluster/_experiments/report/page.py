@@ -92,7 +92,7 @@ def report_in_pieces(
     body_of: page_data.BodyOf | None = None,
 ) -> Iterator[str]:
     """Returns the page in pieces, because a long run's page takes several times its size as one text."""
-    verdict, limits = downgrade_incomplete(run, verdict), limits or Limits()
+    run, verdict, limits = run.for_showing(), downgrade_incomplete(run, verdict), limits or Limits()
     bands, explanation = faults.fault_bands(run), explain(run, verdict)
     if around is None:
         excerpt = excerpt_of(run, limits.messages, _troubles(run, verdict, explanation), [b.since for b in bands])

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from cluster._experiments.history.effects import Effect
 from cluster._experiments.history.record import Operation
-from cluster._experiments.history.run import Run
+from cluster._experiments.history.run import Run, SecretFilter
 from cluster._experiments.why.objects import ObjectSource
 from cluster._world.decisions.values import CHANGE, DECISION
 from cluster._world.journal import Record
@@ -56,6 +56,8 @@ class Evidence:
     """The API objects. This is None where they cannot be read, and answers then rest on the notes alone."""
     run: Run | None = None
     """The checks need the whole run to tell which of the `operations` were lost."""
+    secrets: Callable[[], SecretFilter | None] = lambda: None
+    """Returns the filter of the answers. For a cluster it reads the store, so it is called only for an answer."""
 
     @property
     def has_reasons(self) -> bool:

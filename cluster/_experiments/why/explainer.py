@@ -53,6 +53,10 @@ class Explainer:
         """Says why the subject is as it is at the time `at`, or else at the end of the record.
 
         Raises UsageError, with the nearest names, if nothing is recorded about it."""
+        answer, secrets = self._answer(subject, at), self._evidence.secrets()
+        return answer if secrets is None else secrets.in_value(answer)
+
+    def _answer(self, subject: str, at: float | None) -> Answer:
         if not self._has_reasons:
             return Answer(subject, NO_REASONS, (), "no reasons")
         if operation := _OPERATION.fullmatch(subject):

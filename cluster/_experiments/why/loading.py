@@ -20,10 +20,12 @@ _time = itemgetter(0)
 
 def evidence_of_run(run: Run) -> Evidence:
     """For a federation, pass the run of one cluster (`history.members.of_cluster`)."""
-    notes = notes_of(JOURNAL_SPOOLING.select(run.records, REASONS))
+    reasons = JOURNAL_SPOOLING.select(run.records, REASONS)
+    notes = notes_of(reasons if run.secrets is None else map(run.secrets.in_record, reasons))
     now = max(run.meta.seconds, notes[-1][0] if notes else 0.0)
     meta, faults = run.meta, faults_of(run.strikes)
     evidence = Evidence(notes, faults, meta.machines, now, meta.programs, run.operations, engine=meta.engine)
+    evidence = replace(evidence, secrets=lambda: run.secrets)
     if meta.in_gym_round:
         return replace(evidence, run=run)  # the objects would show the mistake that the gym has planted
     return replace(evidence, objects=of_events(run.events), run=run)

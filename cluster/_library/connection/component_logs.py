@@ -10,6 +10,7 @@ from pathlib import Path
 
 from cluster._base.cluster_names import in_world, seen_from
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
 from cluster._base.name_ranges import listed
 from cluster._world.journal import Reader
 from cluster._world.journal_text import format_record
@@ -81,7 +82,7 @@ class ComponentLog:
     def _files(self) -> list[tuple[str, Path]]:
         if self._journal:
             return [(file.host, file.path) for file in journal_files(self._folder)]
-        return [(path.name.rpartition(".log")[0], path) for path in sorted(self._folder.glob("*.log*"), reverse=True)]
+        return [(path.name.rpartition(".log")[0], path) for path in reversed(matching(self._folder, "*.log*"))]
 
     def new_lines(self) -> Iterator[Line]:
         for path in self.paths():

@@ -36,7 +36,7 @@ def rows_of(run: Run, table: str, scenario: Scenario | None) -> Iterator[Row]:
     secrets = Secrets() if scenario is None else known_secrets.of_scenario(scenario)
     secrets.add_file(run.scenario)
     secrets.add_objects("Pod", (event.object for event in observer_events(run, "Pod") if event.type == "ADDED"))
-    return wanted.rows(run, secrets)
+    return wanted.rows(run.for_showing(), secrets)
 
 
 def recorded_scenario(folder: Path, run: Run) -> Scenario | None:

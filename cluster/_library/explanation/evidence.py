@@ -12,11 +12,10 @@ from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.standing import evidence_of_world
 from cluster._kubernetes.topology import placements, upstream_programs
 from cluster._library.connection.session import load_spec
-from cluster._library.explanation.objects_on_disk import objects_on_disk
+from cluster._library.explanation.objects_on_disk import disk_in_folder
+from cluster._library.explanation.stored_evidence import with_store
 from cluster._library.simulation.files import simulated_time
-from cluster._world.host import Disk
 from cluster._world.journal import Record
-from cluster._world.proc.disk.read_only import ReadOnlyDisk
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import FAULTS, hosts_in, read_latest
 from cluster._world.proc.supervisor.event_log import SUPERVISOR
@@ -54,14 +53,8 @@ def _read(layout: Layout) -> Evidence:
     now = max(present, latest) if layout.world.is_up() else _stopped_at(records) or latest
     evidence = evidence_of_world([record for record in records if record[0] <= now], machines, now, cluster)
     since = max(part.since for part in parts)
-    objects = objects_on_disk(spec, evidence.notes, partial(_disk_of, layout, simulated is not None))
-    return replace(evidence, foreign=upstream_programs(spec), since=since, engine=spec.engine, objects=objects)
-
-
-def _disk_of(layout: Layout, is_simulated: bool, host: str) -> Disk:
-    from cluster._library.simulation.client.disk import RemoteDisk
-
-    return RemoteDisk(layout, host) if is_simulated else ReadOnlyDisk(layout.data(host))
+    evidence = replace(evidence, foreign=upstream_programs(spec), since=since)
+    return with_store(evidence, spec, partial(disk_in_folder, layout, simulated is not None), layout.root)
 
 
 def _stopped_at(records: list[Record]) -> float | None:

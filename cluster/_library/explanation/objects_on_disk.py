@@ -14,20 +14,39 @@ from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX
 from cluster._kubernetes.topology import members
 from cluster._world.host import Disk
 from cluster._world.journal import Record
+from cluster._world.proc.layout import Layout
 from cluster._world.wire import WireError, unpack
 from store.config import Config
 from store.mvcc.space import Space
 from store.mvcc.values import prefix_end
 from store.offline import read_state
 
-_REGISTRY = b"/registry/"
+REGISTRY = b"/registry/"
+ReadSpace = Callable[[], Space | None]
+"""Returns the store's keys and values, or None if no disk of this engine can be read."""
 
 
-def objects_on_disk(spec: ClusterSpec, notes: Sequence[Record], disk_of: Callable[[str], Disk]) -> ObjectSource | None:
-    """Returns a source that reads a disk when an object is first needed. The disks of `disk_of` ignore writes."""
-    if spec.engine not in OWN_KEY_SPACE or any(name.startswith("store") for name in spec.replace):
+def disk_in_folder(layout: Layout, is_simulated: bool, host: str) -> Disk:
+    # A simulation in this process does without these imports.
+    from cluster._library.simulation.client.disk import RemoteDisk
+    from cluster._world.proc.disk.read_only import ReadOnlyDisk
+
+    return RemoteDisk(layout, host) if is_simulated else ReadOnlyDisk(layout.data(host))
+
+
+def space_on_disk(spec: ClusterSpec, notes: Sequence[Record], disk_of: Callable[[str], Disk]) -> ReadSpace:
+    """Returns a function that reads a disk at its first call. The disks of `disk_of` ignore writes."""
+    return cache(partial(_newest_space, spec, notes, disk_of)) if _is_readable(spec) else lambda: None
+
+
+def _is_readable(spec: ClusterSpec) -> bool:
+    return spec.engine in OWN_KEY_SPACE and not any(name.startswith("store") for name in spec.replace)
+
+
+def objects_on_disk(spec: ClusterSpec, read_space: ReadSpace) -> ObjectSource | None:
+    """Returns a source that reads a disk when an object is first needed."""
+    if not _is_readable(spec):
         return None
-    read_space = cache(partial(_newest_space, spec, notes, disk_of))
 
     def at(time: float, revision: int | None) -> ReadKind | None:
         space = read_space()
@@ -68,10 +87,10 @@ def _finished(reading: Coroutine[Any, Any, Any]) -> Any:
 def _objects(space: Space, revision: int, kind: str) -> Iterable[Object]:
     if kind in KINDS:
         return list(_below(space, revision, KINDS[kind].storage_prefix.encode(), kind))
-    keys = (row[0] for row in space.walk(_REGISTRY, prefix_end(_REGISTRY), revision))
+    keys = (row[0] for row in space.walk(REGISTRY, prefix_end(REGISTRY), revision))
     groups = {key.split(b"/")[2] for key in keys}
     custom = (
-        each for group in groups if b"." in group for each in _below(space, revision, _REGISTRY + group + b"/", "")
+        each for group in groups if b"." in group for each in _below(space, revision, REGISTRY + group + b"/", "")
     )
     return [each for each in custom if each.get("kind") == kind]
 

@@ -290,12 +290,14 @@ async def describe_command(words: tuple[str, ...], namespace: str, everywhere: b
     describe pod web-0
     describe nodes"""
     from cluster._entrances.cli.kubectl.describe import describe
+    from cluster._library.explanation.stored_secrets import secrets_in_folder
 
     split(words)
     missing = NotFoundErrors(False)
     async with Session(cluster) as session:
         client = await session.client()
         first, wanted = True, await resolve(client, words)
+        secrets = secrets_in_folder(session.folder)  # the terminal masks what this learns
         for target in wanted:
             where = scope(target.kind, "" if everywhere else namespace)
             try:
@@ -303,6 +305,7 @@ async def describe_command(words: tuple[str, ...], namespace: str, everywhere: b
             except StatusError as error:
                 missing.add(error)
                 continue
+            secrets.add_objects(target.kind.kind, found)
             for obj in found:
                 print("" if first else "\n\n", end="")
                 first = False

@@ -1,0 +1,35 @@
+"""Adds to a cluster's evidence what the disk of its store has: its objects, and the secret values to be masked."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+
+from cluster._base.config import ClusterSpec
+from cluster._experiments.history.secret_values import Secrets
+from cluster._experiments.why.evidence import Evidence
+from cluster._library.explanation.objects_on_disk import objects_on_disk, space_on_disk
+from cluster._library.explanation.stored_secrets import add_stored
+from cluster._world.host import Disk
+
+
+def with_store(
+    evidence: Evidence, spec: ClusterSpec, disk_of: Callable[[str], Disk], where: Path | None = None
+) -> Evidence:
+    """`where` is the cluster's folder, if it has one."""
+    read_space = space_on_disk(spec, evidence.notes, disk_of)
+
+    @cache
+    def secrets() -> Secrets:
+        found = Secrets()
+        found.add_names(evidence.machines)
+        found.add_decisions(evidence.notes)
+        add_stored(found, spec, read_space, where)
+        return found
+
+    # A sentence cuts long facts off, so those of the user's hosts are masked before it is made.
+    notes = list(map(secrets().in_record, evidence.notes)) if spec.added else evidence.notes
+    objects = objects_on_disk(spec, read_space)
+    return replace(evidence, notes=notes, engine=spec.engine, objects=objects, secrets=secrets)
