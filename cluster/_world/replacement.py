@@ -13,6 +13,7 @@ from typing import Any
 
 from cluster._base.config import UPSTREAM, parse
 from cluster._base.errors import UsageError
+from cluster._base.user_sources import note_module
 from cluster._world.host import Component, Host
 from cluster._world.interface import Spec, resolve
 
@@ -50,6 +51,7 @@ def load(config: Config) -> Component:
     function: Any = getattr(module, attribute, None)
     if _asks_for_face(function):
         return _with_face(config, str(module.__file__), attribute)
+    note_module(module)
     if not _is_component(function):
         place = getattr(module, "__file__", None) or name
         raise UsageError(f"{attribute!r} is not a component there", place=place, remedy=SIGNATURE.format(attribute))

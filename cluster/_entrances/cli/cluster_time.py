@@ -16,17 +16,18 @@ from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
-from cluster._library.connection.session import Session
+from cluster._entrances.cli.typed_line import StartsByDefault
+from cluster._library.connection.session import Session, folder
 from cluster._library.notices import notice
+from cluster._library.simulation import progress
+from cluster._library.simulation.actions import log_lines
 from cluster._library.simulation.control import STEP_LIMIT, TimeControl, TimeState
 
 
-class _TimeGroup(click.Group):
+class _TimeGroup(StartsByDefault):
     """The command `time`, which means `time show` if it has no verb."""
 
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        is_bare = not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names)
-        return super().parse_args(ctx, ["show", *args] if is_bare else args)
+    default = "show"
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(self.commands)
@@ -56,7 +57,7 @@ def _print(cluster: str, state: TimeState, output: str, more: str = "") -> int:
         print(*state.events, f"cluster {cluster!r} is {state}{more}", sep="\n", flush=True)
     if state.problem:
         notice(f"warning: {state.problem}")
-    return 0
+    return 1 if state.is_cut_short else 0
 
 
 @time_command.command("show")
@@ -64,6 +65,7 @@ def _print(cluster: str, state: TimeState, output: str, more: str = "") -> int:
 @command
 async def show_command(cluster: str, output: str) -> int:
     """Show the time, the speed, the seed and the digest of all that has happened."""
+    await progress.refuse_long_repetition(folder(cluster))
     async with _control(cluster) as control:
         state = await control.state()
     return _print(cluster, state, output, f"\nseed {state.seed}, digest {state.digest}")
@@ -73,7 +75,12 @@ async def show_command(cluster: str, output: str) -> int:
 @out.as_json
 @command
 async def stop_command(cluster: str, output: str) -> int:
-    """Stop the time. A command that needs time to pass then moves it only as far as it needs."""
+    """Stop the time. A command that needs time to pass then moves it only as far as it needs.
+
+    It also interrupts a long repetition of `time back` or `time redo`."""
+    if repetition := await progress.long_repetition(folder(cluster)):
+        notice(f"note: {repetition}; it ends there")
+        progress.interrupt(folder(cluster))
     async with _control(cluster) as control:
         return _print(cluster, await control.stop(), output)
 
@@ -132,7 +139,7 @@ async def until_command(condition: tuple[str, ...], within: str, cluster: str, o
 @out.as_json
 @command
 async def back_command(duration: str | None, to: str | None, cluster: str, output: str) -> int:
-    """Go back by DURATION, or else to the moment before your latest fault or write, and stop there.
+    """Go back by DURATION, or else to the moment before your latest command that has changed something, and stop there.
 
     All that was done since then is undone. `time compare` and `time redo` still know it."""
     async with _control(cluster) as control:
@@ -167,9 +174,12 @@ async def log_command(cluster: str, output: str) -> int:
     async with _control(cluster) as control:
         actions = await control.actions()
     if output == "json":
-        print(out.to_json([{"time": each.since, "text": each.text, "until": each.ended} for each in actions]))
+        rows = [
+            {"time": each.since, "text": each.text, "until": each.ended, "command": each.command} for each in actions
+        ]
+        print(out.to_json(rows))
     elif actions:
-        print(*actions, sep="\n")
+        print(*log_lines(actions), sep="\n")
     else:
         print("no fault or write so far", file=sys.stderr)
     return 0
@@ -180,12 +190,13 @@ async def log_command(cluster: str, output: str) -> int:
 @command
 async def save_command(file: Path, cluster: str) -> int:
     """Write the faults and writes so far into a new scenario FILE."""
+    from cluster._library.private_files import write_unmasked  # a slow import that a step does without
+
     name = re.sub("[^a-z0-9]+", "-", file.stem.lower()).strip("-")[:60] or "my-scenario"
     async with _control(cluster) as control:
         text = await control.scenario(name, file.parent)
     try:
-        with file.open("x", encoding="utf-8") as new:
-            new.write(text)
+        write_unmasked(file, text)
     except OSError as error:
         why = "the file exists already" if isinstance(error, FileExistsError) else str(error.strerror)
         raise UsageError(why, place=str(file), remedy="choose a new file in a folder of yours") from None

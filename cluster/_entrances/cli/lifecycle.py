@@ -22,7 +22,7 @@ from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.topology import placements
-from cluster._library.connection.session import Session, hides_faults, own_folder, suggest
+from cluster._library.connection.session import Session, folder, hides_faults, own_folder, suggest
 from cluster._library.doctor import running
 from cluster._library.doctor.finding import summed_up
 from cluster._library.injection.fault_list import current_status
@@ -30,6 +30,7 @@ from cluster._library.lifecycle import boot
 from cluster._library.lifecycle.boot import STATUS_TIMEOUT
 from cluster._library.lifecycle.certificates import KUBECONFIG
 from cluster._library.notices import notice
+from cluster._library.simulation.progress import refuse_long_repetition
 from cluster._library.spec.options import given_in, up_options
 from cluster._library.spec.replacements import check_labs
 from cluster._world.held_faults.listing import by_fault, faults_in
@@ -144,6 +145,7 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     from cluster._library.doctor.blocked import check_blocked
     from cluster._library.doctor.starvation import check_starvation
 
+    await refuse_long_repetition(folder(cluster))
     async with Session(cluster, time="looks") as session:
         status = dict(await current_status(session))
         await session.rpc()

@@ -12,11 +12,13 @@ import click
 
 
 class StartsByDefault(click.Group):
-    """A group that means its command `start` unless it is given another."""
+    """A group that means its command `default` unless it is given another."""
+
+    default = "start"
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         bare = not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names)
-        return super().parse_args(ctx, ["start", *args] if bare else args)
+        return super().parse_args(ctx, [self.default, *args] if bare else args)
 
 
 @dataclass(slots=True)
@@ -72,7 +74,7 @@ def read_line(root: click.Command, words: Sequence[str]) -> TypedLine:
             line.has_ended_options = True
         else:
             if isinstance(line.command, StartsByDefault) and word not in line.context.help_option_names:
-                _add_word(line, "start")
+                _add_word(line, line.command.default)
             _add_option(line, word)
     return line
 

@@ -20,7 +20,7 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
 from cluster._library.connection import changes, waiting
-from cluster._library.connection.context import LiveContext
+from cluster._library.connection.context import LiveContext, SimulatedContext
 from cluster._library.connection.running_cluster import TIMEOUT, PathLike, RunningCluster, place, plan_boot, warn_of
 from cluster._library.connection.session import Session
 from cluster._library.experiments.results import FaultInForce, Result, Status
@@ -308,6 +308,9 @@ class AsyncCluster:
         from cluster._library.simulation.control import TimeControl
 
         self._running.live  # noqa: B018  (UsageError if it is closed)
+        if isinstance(self._running.context, SimulatedContext):
+            remedy = 'only a cluster of `Cluster.up(world="sim")` can stop, step and go back'
+            raise UsageError("the time of `Cluster.simulated` cannot be controlled", remedy=remedy)
         return TimeControl(self._running.session)
 
     async def time_state(self) -> TimeState:
@@ -328,17 +331,26 @@ class AsyncCluster:
         return await self._time_control().step(to, *patterns)
 
     async def go_back(self, by: float | str | None = None, *, to: float | str | None = None) -> TimeState:
-        """Goes back by a duration, to a value of `time()`, or else to before the latest fault or write, and stops.
+        """Goes back by a duration, to a value of `time()`, or else to before the latest change, and stops.
 
         Faults that were in force then are so again, and those of this object end as they would have."""
-        state = await self._time_control().back(by, to)
-        await self._reconnect()
-        return state
+        return await self._repeating(self._time_control().back(by, to))
 
     async def redo(self) -> TimeState:
         """Returns to the outcome that `go_back` has left, by repeating its inputs. A second call switches again."""
-        state = await self._time_control().redo()
+        return await self._repeating(self._time_control().redo())
+
+    async def _repeating(self, repetition: Awaitable[TimeState]) -> TimeState:
+        try:
+            state = await repetition
+        except asyncio.CancelledError:  # the repetition was interrupted, and this object has to stay usable
+            if not self._running.session.world.is_connected():
+                with suppress(UsageError):
+                    await self._reconnect()
+            raise
         await self._reconnect()
+        if state.problem:
+            notice(f"warning: {state.problem}")
         return state
 
     async def _reconnect(self) -> None:

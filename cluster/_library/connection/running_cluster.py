@@ -206,7 +206,7 @@ class RunningCluster:
     @property
     def session(self) -> Session:
         if not isinstance(self.context, LiveContext):
-            remedy = 'start one with `up`; with world="sim" that is simulated too, and its time can be controlled'
+            remedy = 'start one with `Cluster.up()`, or with `Cluster.up(world="sim")` to keep virtual time'
             raise UsageError("a simulated cluster has no files and no address", remedy=remedy)
         return self.context.session
 
@@ -272,15 +272,32 @@ async def run_until(session: Session, condition: str, within: float) -> None:
     """Stops a simulated cluster, and moves it until a condition holds. Raises UsageError with what was seen instead."""
     from cluster._experiments.execution.injector import Injector
     from cluster._library.connection.waiting import wait_for
+    from cluster._library.simulation.client.world import SimulatedWorld
+    from cluster._library.simulation.files import seconds_text
 
     injector = Injector(LiveContext(session))
     await injector.read({"await": condition}, "until")  # a mistake must not stop the cluster
     await session.world.call("stop")
-    try:
-        with session.world.in_cluster_time():
-            await wait_for(injector, condition, within)
-    except AssertionError as error:
-        raise UsageError(str(error), status=1) from None
+    world = session.world
+    assert isinstance(world, SimulatedWorld)
+    halted = asyncio.get_running_loop().create_future()
+    world.on_halt = lambda: None if halted.done() else halted.set_result(None)
+    with world.in_cluster_time():
+        waiting = asyncio.create_task(wait_for(injector, condition, within))
+        try:
+            await asyncio.wait((waiting, halted, world.link.ended), return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            waiting.cancel()
+            await asyncio.wait([waiting])
+    error = None if waiting.cancelled() else waiting.exception()
+    if world.link.is_lost:
+        raise world.link.why_lost()
+    if waiting.cancelled():
+        text = f"another command has stopped the time at {seconds_text(world.time())}, before the condition held"
+        raise UsageError(text, place="until", remedy="give this command again to go on", status=1)
+    if isinstance(error, AssertionError):
+        raise UsageError(str(error), status=1)
+    waiting.result()
 
 
 @asynccontextmanager

@@ -31,6 +31,7 @@ from cluster._library.doctor.runtime import check_namespaces, check_runtime
 from cluster._library.doctor.shared_folders import check_images, check_state_folder
 from cluster._library.doctor.starvation import check_starvation
 from cluster._library.injection.fault_list import current_status
+from cluster._library.simulation import progress
 from cluster._library.simulation.files import is_simulated
 from cluster._library.storage.disks import take_census
 from cluster._world.proc.launch import end_orphans, is_running
@@ -55,8 +56,13 @@ async def _examine_simulated(layout: Layout) -> list[Finding]:
     if not layout.is_up():
         text, remedy = "the simulated cluster has ended, and it stores nothing", suggest(layout.root, "up --world sim")
         return [Finding("warning", "processes", text, remedy)]
+    if repetition := await progress.long_repetition(layout.root):
+        return [Finding("warning", "processes", str(repetition), progress.repetition_remedy(layout.root))]
     found = list(check_keys(layout.root, load_spec(layout.root)))
-    await _examine_running(layout.root, found, ())
+    try:
+        await _examine_running(layout.root, found, ())
+    except UsageError as error:  # a host blocks, or another command has set the time back
+        found.append(Finding.of("processes", error))
     return sorted(found, key=lambda finding: finding.level)
 
 

@@ -12,6 +12,8 @@ an experiment gives the same result at any speed. A stopped cluster moves only w
     files.py        what such a cluster has in its folder
     launch.py       starts and ends its process
     input_log.py    the log of inputs
+    commands.py     finds the users' commands in that log, and where going back cuts it
+    progress.py     what the process is busy with while it answers no request
     server          that process
     client          what a program that uses the cluster holds
     control.py      stops the time, steps, and goes back: for the command, the page and Python

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from operator import itemgetter
 from pathlib import Path
@@ -12,17 +12,21 @@ from typing import Any
 from cluster._base.config import ClusterSpec, stored_spec
 from cluster._base.printable import printable
 from cluster._library.simulation import input_log
+from cluster._library.simulation.commands import Cut
 from cluster._library.simulation.files import INPUTS, seconds_text
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import FAULTS, FILE_BYTES, hosts_in, read_latest
-from cluster._world.wire import pack
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
     """A fault or a write, which was carried out at the time `since`. Its command or call `began` with the same or an
     earlier one. `entry` does the same in a timeline, if one can. `ends` says that it has only ended other faults.
-    A fault has `ids`, and was over at the time `ended`. A write has led to the resourceVersion `version`."""
+    A fault has `ids`, and was over at the time `ended`. A write has led to the resourceVersion `version`.
+
+    `names` are the hosts and machines that it has struck, added or removed. `overrules` has the IDs of the faults that
+    it has ended, and `partly_ended` says that only some of its own `ids` are over. The log gives it two numbers: the
+    `position` of its note, and that of its `command`, counted from 1."""
 
     since: float
     began: float
@@ -33,6 +37,11 @@ class Action:
     ids: Sequence[str] = ()
     ended: float | None = None
     version: str = ""
+    names: Sequence[str] = ()
+    overrules: Sequence[str] = ()
+    partly_ended: bool = False
+    position: int = 0
+    command: int = 0
 
     def __str__(self) -> str:
         end = "" if self.ended is None else f", until {seconds_text(self.ended)}"
@@ -42,30 +51,50 @@ class Action:
 def actions_in(where: Path) -> list[Action]:
     notes = read_latest(Layout.of(where).reasons, (FAULTS,), 2 * FILE_BYTES).records
     ends = {note[5].get("rule"): note[0] for note in notes if note[4] in ("heal", "expire")}
-    actions = [Action(**message["action"]) for message in _messages(where, "action")]
-    return sorted((_with_end(action, ends) for action in actions), key=lambda action: action.since)
+    numbers: dict[object, int] = {}
+    actions = []
+    for position, entry in input_log.with_operation(where / INPUTS, "action"):
+        command = numbers.setdefault(entry.message.get("command", position), len(numbers) + 1)
+        actions.append(_with_end(Action(**entry.message["action"], position=position, command=command), ends))
+    return sorted(actions, key=lambda action: action.since)
 
 
 def _with_end(action: Action, ends: Mapping[str, float]) -> Action:
-    is_over = bool(action.ids) and all(id in ends for id in action.ids)
-    return replace(action, ended=max(ends[id] for id in action.ids)) if is_over else action
+    times = [ends[id] for id in action.ids if id in ends]
+    if times and len(times) == len(action.ids):
+        return replace(action, ended=max(times))
+    return replace(action, partly_ended=bool(times))
 
 
-def actions_since(actions: Sequence[Action], time: float) -> list[Action]:
-    """Returns the later actions, and one for each later end of an earlier fault that is not among them."""
-    later = [each for each in actions if each.since >= time]
+def log_lines(actions: Sequence[Action]) -> list[str]:
+    """Returns a line for each action. Those after the first of a command begin with "and"."""
+    lines, before = [], 0
+    for action in actions:
+        goes_on = action.command == before != 0
+        lines.append(str(replace(action, text=f"and {action.text}") if goes_on else action))
+        before = action.command
+    return lines
+
+
+def actions_since(actions: Sequence[Action], cut: Cut, over: Collection[int] = ()) -> list[Action]:
+    """Returns the later actions, and one for each later end of an earlier fault that is not among them.
+
+    An end has no position. So for the very time of the cut, `over` has those of the faults that had ended before it."""
+    later = [each for each in actions if each.position >= cut.position]
     named = {each.since for each in later if each.ends}
-    ends = [
-        Action(each.ended, each.ended, f"end of: {each.text}", ends=True)
-        for each in actions
-        if each.ended is not None and each.since < time <= each.ended and each.ended not in named
-    ]
+    ends = []
+    for each in actions:
+        if each.ended is None or each.position >= cut.position or each.position in over:
+            continue
+        if each.ended >= cut.time and each.ended not in named:
+            ends.append(Action(each.ended, each.ended, f"end of: {each.text}", ends=True))
     return sorted([*later, *ends], key=lambda action: action.since)
 
 
 def first_spec(where: Path) -> ClusterSpec:
     """Returns the spec that the cluster began with."""
-    return stored_spec(json.loads(_messages(where, "spec")[0]["data"]), place=INPUTS)
+    _, first = next(input_log.with_operation(where / INPUTS, "spec"))
+    return stored_spec(json.loads(first.message["data"]), place=INPUTS)
 
 
 def store_leader_at(where: Path, time: float) -> str:
@@ -75,8 +104,3 @@ def store_leader_at(where: Path, time: float) -> str:
     notes = read_latest(folder, members, 2 * FILE_BYTES * len(members)).records
     elected = [note for note in notes if note[4] == "role" and note[5]["role"] == "leader" and note[0] <= time]
     return str(max(elected, key=itemgetter(0))[2]) if elected else ""
-
-
-def _messages(where: Path, op: str) -> list[dict[str, Any]]:
-    inputs = input_log.read(where / INPUTS, containing=pack("op") + pack(op))
-    return [each.message for each in inputs if each.message["op"] == op]

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
-from collections.abc import Mapping, Sequence
+import secrets
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -14,9 +17,19 @@ from cluster._base.printable import printable
 from cluster._base.units import parse_duration
 from cluster._library.connection.session import Session, suggest
 from cluster._library.messages.gym_rules import refuse_in_round
-from cluster._library.simulation.actions import Action, actions_in, first_spec, store_leader_at
+from cluster._library.notices import notice
+from cluster._library.simulation import input_log, progress
+from cluster._library.simulation.actions import (
+    Action,
+    actions_in,
+    actions_since,
+    first_spec,
+    log_lines,
+    store_leader_at,
+)
 from cluster._library.simulation.client.world import SimulatedWorld
-from cluster._library.simulation.files import seconds_text
+from cluster._library.simulation.commands import Command, Cut, cut_after, cut_before, latest_commands
+from cluster._library.simulation.files import INPUTS, seconds_text
 from cluster._library.simulation.server.steps import DECISIONS, MESSAGE, SECONDS
 from cluster._world.journal import DELIVER, Record
 from cluster._world.journal_text import describe
@@ -36,7 +49,8 @@ class TimeState:
     """The time of a simulated cluster, in seconds since its start. `speed` is infinite for as fast as it goes, and
     holds while the cluster is not stopped. Two runs with the same `digest` have done exactly the same.
 
-    `events` are what a step has reached or going back has undone, and `problem` is what the user should know."""
+    `events` are what a step has reached or going back has undone, and `problem` is what the user should know.
+    A step or a repetition `is_cut_short` if it has ended before its goal."""
 
     time: float
     is_stopped: bool
@@ -45,6 +59,7 @@ class TimeState:
     digest: str
     events: tuple[str, ...] = ()
     problem: str = ""
+    is_cut_short: bool = False
 
     def __str__(self) -> str:
         if self.is_stopped:
@@ -64,6 +79,25 @@ def state_of(data: Mapping[str, Any], events: Sequence[str] = ()) -> TimeState:
     return TimeState(data["now"], data["stopped"], data["speed"], data["seed"], data["digest"], tuple(events), problem)
 
 
+def _with_problems(state: TimeState, *problems: str) -> TimeState:
+    return replace(state, problem="; ".join(filter(None, (*problems, state.problem))))
+
+
+def _after_repetition(where: Path, data: Mapping[str, Any]) -> TimeState:
+    """Reads the answer to the operation `time`, with what it says of the latest repetition."""
+    problems = []
+    if (goal := data.get("short_of")) is not None:
+        problems.append(
+            f"the repetition was interrupted at {seconds_text(data['now'])}, before it had reached "
+            f"{seconds_text(goal)}; {suggest(where, 'time redo')} goes on to {seconds_text(data['other']['end'])}"
+        )
+    for file in data.get("rerun", ()):
+        problems.append(f"{file} has changed, and the repetition has run its new code in the past too")
+    for file in data.get("stale", ()):
+        problems.append(f"{file} has changed, but the cluster goes on with the code that it had loaded")
+    return _with_problems(replace(state_of(data), is_cut_short=goal is not None), *problems)
+
+
 def read_speed(speed: Duration, place: str) -> float:
     try:
         value = math.inf if speed == FASTEST else float(str(speed).removesuffix("x"))
@@ -78,6 +112,12 @@ def read_speed(speed: Duration, place: str) -> float:
 def _event_text(record: Record) -> str:
     what = f"gets {record[5]} from {record[6]}" if record[4] == DELIVER else describe(record[4], record[5])
     return printable(f"{record[0]:.6f} s  {record[2]} {what}")
+
+
+def _ends_since(began: float, hosts: Mapping[str, Any]) -> list[str]:
+    """Returns a line for each host that an exception has ended since then."""
+    ended = [host for host in hosts.values() if host["state"] == "exited" and host["since"] >= began]
+    return [printable(f"{host['since']:.6f} s  {host['name']} ended by itself: {host['reason']}") for host in ended]
 
 
 class TimeControl:
@@ -120,76 +160,168 @@ class TimeControl:
         began = (await self.stop()).time
         fields = {"to": to if is_sought else SECONDS, "seconds": seconds, "kinds": list(kinds), "hosts": list(hosts)}
         found = await self._world.call("step", **fields)
-        state = state_of(await self.facts(), [*map(_event_text, found)])
-        if is_sought and not found and state.time >= began + seconds:
+        shown = self._without_secrets(found) if found and to == DECISIONS else found or ()
+        ends = _ends_since(began, await self._world.call("hosts"))
+        state = state_of(await self.facts(), [*ends, *map(_event_text, shown)])
+        if found is None:
+            return _with_problems(replace(state, is_cut_short=True), "another command has ended this step early")
+        if not found and state.time < began + seconds:  # the simulation has failed, which the problem says
+            return replace(state, is_cut_short=True)
+        if is_sought and not found:
             remedy = f"{suggest(self._where, f'time back {seconds:g}s')} returns to where the step began"
-            raise UsageError(f"no such {to} has come within {seconds:g} s", place="step", remedy=remedy, status=1)
+            text = "; ".join((f"no such {to} has come within {seconds:g} s", *ends[:1]))
+            raise UsageError(text, place="step", remedy=remedy, status=1)
         return state
+
+    def _without_secrets(self, decisions: Sequence[Record]) -> list[Record]:
+        from cluster._library.explanation.stored_secrets import secrets_in_folder  # other steps do without this import
+
+        known = secrets_in_folder(self._where)
+        known.add_decisions(decisions)
+        return list(map(known.in_record, decisions))
 
     # ── going back ───────────────────────────────────────────────────────────────────────────────────────────
 
+    @asynccontextmanager
+    async def _reading_files(self) -> AsyncIterator[None]:
+        """Raises UsageError if another command has gone back, which replaces the files that the block reads."""
+        if (await self.facts()).get("has_unwritten_inputs"):
+            text = "the latest inputs cannot be written to the cluster's log"
+            raise UsageError(text, place=str(self._where / INPUTS), remedy="free some space on its disk", status=1)
+        try:
+            yield
+        finally:
+            await self._world.call("ping")
+
     async def actions(self) -> list[Action]:
         refuse_in_round(self._world.layout, "the cluster's inputs")
-        await self.facts()
-        return actions_in(self._where)
+        async with self._reading_files():
+            return actions_in(self._where)
 
     async def back(self, by: Duration | None = None, to: Duration | None = None) -> TimeState:
-        """Returns to an earlier time, or else to the moment before the latest action. The cluster is then stopped."""
+        """Returns to an earlier time, or else to the moment before the latest command. The cluster is then stopped."""
         from cluster._library.simulation.outcomes import first_lines
 
         refuse_in_round(self._world.layout, "earlier times")
         time = await self._earlier_time(by, to)
+        async with self._reading_files():
+            cut, commands = self._cut(time, keeps_instant=by is not None)
         await self.stop()
-        left = await self._outcome(time)
-        state = await self._repeat(left, "back", to=time)
-        return replace(state, events=tuple(f"undone: {text.strip()}" for text in first_lines(left.actions)))
+        actions = await self.actions()
+        left = await self._outcome(cut.time, ())
+        state, reached = await self._repeat("back", to=cut.time, position=cut.position, undoes=bool(commands))
+        over = {each.position for each in self._actions_left() if each.ended is not None}
+        lines = log_lines(actions_since(actions, reached or cut, over))
+        if commands and not lines:
+            lines = [f"{seconds_text(cut.time)}  {commands[0].operation}, which `time log` does not list"]
+        state = replace(state, events=tuple(f"undone: {text.strip()}" for text in first_lines(lines)))
+        if len(commands) > 1:
+            state = _with_problems(state, f"{len(commands)} commands have run at the same time, so all are undone")
+        return self._keep(replace(left, actions=lines), state)
 
-    async def _earlier_time(self, by: Duration | None, to: Duration | None) -> float:
-        now = (await self.state()).time
+    def _actions_left(self) -> list[Action]:
+        with suppress(OSError):  # the next command is going back already
+            return actions_in(self._where)
+        return []
+
+    async def _earlier_time(self, by: Duration | None, to: Duration | None) -> float | None:
         if by is not None and to is not None:
             raise UsageError("both a duration and a time are given", place="back", remedy="leave one of them out")
         if by is None and to is None:
-            if not (actions := await self.actions()):
-                raise UsageError("no fault or write is there to undo", place="back", remedy="say how far, such as 10s")
-            return actions[-1].began
+            return None
+        now = (await self.state()).time
         time = parse_duration(to, place="time") if to is not None else now - parse_duration(by or 0, place="back")
         if not -0.001 < time <= now:
             text = f"the cluster's time goes from 0 to {seconds_text(now)}, and has no {time:.3f} s"
             raise UsageError(text, place="back", remedy="choose a time between those, or step forward")
         return max(0.0, time)
 
+    def _cut(self, time: float | None, *, keeps_instant: bool) -> tuple[Cut, list[Command]]:
+        """Returns the moment to go back to. Without a time that is an undo, whose commands are returned too."""
+        inputs = input_log.read(self._where / INPUTS)
+        if time is not None:
+            return (cut_after if keeps_instant else cut_before)(inputs, time), []
+        if not (commands := latest_commands(inputs)):
+            raise UsageError("no fault or write is there to undo", place="back", remedy="say how far, such as 10s")
+        return commands[0].before, commands
+
     async def redo(self) -> TimeState:
         """Repeats the inputs that `back` has left behind, which makes the present outcome the other one."""
         refuse_in_round(self._world.layout, "earlier times")
-        since = await self._parting_time()
-        await self.stop()
-        return await self._repeat(await self._outcome(since), "redo")
+        left = await self._present_outcome(await self._parting())
+        state, reached = await self._repeat("redo")
+        return self._keep(left, state) if reached is None else state
 
-    async def _parting_time(self) -> float:
+    async def _parting(self) -> Cut:
         if (other := (await self.facts())["other"]) is None:
             remedy = f"{suggest(self._where, 'time back')} leaves the present one behind"
             raise UsageError("there is no other outcome", remedy=remedy, status=1)
-        return float(other["since"])
+        if "position" in other:
+            return Cut(other["position"], other["since"])
+        return cut_before(input_log.read(self._where / INPUTS), other["since"])
 
-    async def _outcome(self, since: float) -> Outcome:
+    async def _present_outcome(self, parting: Cut) -> Outcome:
+        await self.stop()
+        return await self._outcome(parting.time, actions_since(await self.actions(), parting))
+
+    async def _outcome(self, since: float, actions: Sequence[Action]) -> Outcome:
         from cluster._library.simulation.outcomes import outcome_of  # a slow import that a step does without
 
-        return outcome_of(self._where, await self._world.status(), since)
+        async with self._reading_files():
+            return outcome_of(self._where, await self._world.status(), since, actions)
 
-    async def _repeat(self, left: Outcome, op: str, **fields: Any) -> TimeState:
-        from cluster._library.simulation.outcomes import keep
+    async def _repeat(self, op: str, **fields: Any) -> tuple[TimeState, Cut | None]:
+        """Returns the state after the repetition, and where it has ended if it was interrupted.
 
+        Cancelling it, as Ctrl-C does, interrupts the repetition."""
+        token = secrets.token_hex(8)
+        try:
+            await self._order(op, token=token, **fields)
+            facts = await self._facts_after_repetition()
+        except asyncio.CancelledError:
+            if progress.repetition_in(self._where) is None:
+                raise
+            progress.interrupt(self._where)
+            state = _after_repetition(self._where, await self._facts_after_repetition())
+            notice(f"note: {state.problem}" if state.is_cut_short else "note: the repetition was already over")
+            raise
+        if token not in facts.get("carried_out", [token]):
+            remedy = f"{suggest(self._where, 'time log')} shows what is left"
+            raise UsageError("another command has set the time back first", place=op, remedy=remedy, status=1)
+        state = _after_repetition(self._where, facts)
+        return state, Cut(facts["other"]["position"], state.time) if state.is_cut_short else None
+
+    async def _order(self, op: str, **fields: Any) -> None:
         try:
             await self._world.call(op, **fields)
         except UsageError:  # it answers only to refuse
             if not self._world.link.is_lost:
                 raise
-        keep(self._where, left)
-        world = await SimulatedWorld.connect(self._where)
+
+    async def _facts_after_repetition(self) -> Mapping[str, Any]:
+        while True:
+            try:
+                world = await SimulatedWorld.connect(self._where)
+                try:
+                    facts: Mapping[str, Any] = await world.call("time")
+                    return facts
+                finally:
+                    await world.close()
+            except UsageError:
+                if progress.repetition_in(self._where) is None or not self._world.layout.is_up():
+                    raise
+                if progress.block_in(self._where):
+                    raise
+
+    def _keep(self, left: Outcome, state: TimeState) -> TimeState:
+        """The cluster has gone back by now, so a failure here is only a warning."""
+        from cluster._library.simulation.outcomes import keep
+
         try:
-            return state_of(await world.call("time"))
-        finally:
-            await world.close()
+            keep(self._where, left)
+        except OSError as error:
+            return _with_problems(state, f"`time compare` will lack the outcome that was left: {error.strerror}")
+        return state
 
     async def heal_repeated(self, text: str, ids: Sequence[str]) -> None:
         """Heals a fault from before going back, if it is in force. Its IDs may be another fault's by now."""
@@ -203,17 +335,24 @@ class TimeControl:
         from cluster._library.simulation.outcomes import Comparison, kept
 
         refuse_in_round(self._world.layout, "earlier times")
-        since = await self._parting_time()
-        await self.stop()
-        return Comparison(since, kept(self._where), await self._outcome(since))
+        parting = await self._parting()
+        other = None
+        with suppress(OSError):
+            other = kept(self._where)
+        if other is None or other.digest != (await self.facts())["other"]["digest"]:
+            remedy = f"{suggest(self._where, 'time redo')} twice returns here, and keeps it"
+            raise UsageError("the summary of the other outcome was not kept", remedy=remedy, status=1)
+        return Comparison(parting.time, other, await self._present_outcome(parting))
 
     async def scenario(self, name: str, folder: Path = Path()) -> str:
         """Returns the text of a scenario with the faults and writes so far, for a file in that folder."""
         from cluster._library.simulation.scenario import scenario_text
 
         actions, state = await self.actions(), await self.state()
-        leader = store_leader_at(self._where, actions[0].since) if actions else ""
-        return scenario_text(name, first_spec(self._where), state.seed, actions, state.time, leader, folder)
+        async with self._reading_files():
+            leader = store_leader_at(self._where, actions[0].since) if actions else ""
+            spec = first_spec(self._where)
+        return scenario_text(name, spec, state.seed, actions, state.time, leader, folder)
 
 
 def _step_seconds(duration: Duration) -> float:

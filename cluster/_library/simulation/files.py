@@ -15,6 +15,7 @@ INPUTS, OTHER_INPUTS = "inputs", "inputs.other"
 """The log of inputs, and the one that going back has left behind."""
 OTHER_OUTCOME = "outcome.other.json"
 CHECKPOINTS = "checkpoints"
+PROGRESS = "progress"
 NEEDS_PROCESSES = "this needs a cluster of processes, which `up` starts without --world sim"
 
 

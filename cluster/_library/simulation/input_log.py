@@ -9,6 +9,8 @@ from typing import Any, NamedTuple
 from cluster._base.framing import FrameBuffer, encode_frame
 from cluster._world.wire import pack, unpack
 
+MARK = "mark"
+"""The operation of an input that does nothing, and is only logged for its digest."""
 _CHUNK = 1 << 20
 
 
@@ -28,12 +30,24 @@ def encode(entry: Input) -> bytes:
     return encode_frame(pack(tuple(entry)))
 
 
-def read(path: Path, offset: int = 0, *, containing: bytes = b"") -> Iterator[Input]:
-    """Yields the inputs from a byte offset on. Those that lack `containing` are not even decoded."""
+def read(path: Path, offset: int = 0) -> Iterator[Input]:
+    """Yields the inputs from a byte offset on."""
+    return (Input(*unpack(payload)) for payload in _payloads(path, offset))
+
+
+def with_operation(path: Path, op: str, offset: int = 0) -> Iterator[tuple[int, Input]]:
+    """Yields the inputs of one operation, each with the number of inputs before it. Most others are not decoded."""
+    sought = pack("op") + pack(op)
+    for position, payload in enumerate(_payloads(path, offset)):
+        if sought in payload and (entry := Input(*unpack(payload))).message["op"] == op:
+            yield position, entry
+
+
+def _payloads(path: Path, offset: int) -> Iterator[bytes]:
     frames = FrameBuffer()
     while data := _chunk(path, offset):
         offset += len(data)
-        yield from (Input(*unpack(payload)) for payload in frames.feed(data) if containing in payload)
+        yield from frames.feed(data)
 
 
 def _chunk(path: Path, offset: int) -> bytes:

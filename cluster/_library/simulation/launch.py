@@ -95,7 +95,7 @@ def stop(layout: Layout) -> None:
         with suppress(UsageError, OSError):
             call_blocking(layout.control, "down", timeout=_PATIENCE)
     if not _has_ended(layout) and group:  # while the lock is held, no other group can have this ID
-        with suppress(ProcessLookupError):
+        with suppress(ProcessLookupError, PermissionError):  # macOS refuses a group that has only a zombie
             os.killpg(group, signal.SIGKILL)
         _has_ended(layout)
     if group:

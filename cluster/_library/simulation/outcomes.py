@@ -18,7 +18,7 @@ from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import name_of, namespace_of
 from cluster._kubernetes.api.table_convertor import table
 from cluster._library.explanation.evidence import evidence_of_cluster
-from cluster._library.simulation.actions import actions_in, actions_since
+from cluster._library.simulation.actions import Action, log_lines
 from cluster._library.simulation.files import OTHER_OUTCOME, seconds_text
 from cluster._world.decisions.values import DECISION
 from cluster._world.journal_text import describe
@@ -100,15 +100,16 @@ def _table(differences: Mapping[str, tuple[str, str]]) -> list[str]:
     return [f"{name:<{first}}   {other:<{second}}   {present}" for name, other, present in rows]
 
 
-def outcome_of(where: Path, status: Mapping[str, Any], since: float) -> Outcome:
-    """Sums up what has happened since a time. `status` is that of the cluster, which has to be stopped."""
+def outcome_of(where: Path, status: Mapping[str, Any], since: float, actions: Sequence[Action]) -> Outcome:
+    """Sums up these actions and what has happened since a time. `status` is that of the stopped cluster."""
     evidence, clock = evidence_of_cluster(Layout.of(where)), status["simulation"]
     hosts = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items()}
     state = {**hosts, "leader:store": _leader(evidence, hosts), **_workloads(evidence, clock["epoch"] + clock["now"])}
-    actions = [*map(str, actions_since(actions_in(where), since))]
     later = (note for note in evidence.notes if note[0] >= since and note[4] == DECISION and note[2] in hosts)
     decisions = [(note[0], f"{note[2]} {describe(DECISION, note[5])}") for note in later]
-    return Outcome(clock["now"], clock["digest"], actions, decisions, state)
+    outcome = Outcome(clock["now"], clock["digest"], log_lines(actions), decisions, state)
+    secrets = evidence.secrets()
+    return outcome if secrets is None else secrets.in_value(outcome)
 
 
 def _leader(evidence: Evidence, hosts: Mapping[str, str]) -> str:
@@ -134,6 +135,7 @@ def _workloads(evidence: Evidence, wall_time: float) -> dict[str, str]:
 
 
 def keep(where: Path, outcome: Outcome) -> None:
+    """Raises OSError."""
     replace_file(where / OTHER_OUTCOME, json.dumps(asdict(outcome)).encode(), sync=False)
 
 

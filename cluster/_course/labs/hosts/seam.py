@@ -11,6 +11,7 @@ from typing import Any, NoReturn, TypeVar
 
 from cluster._base.errors import HaltError
 from cluster._base.program import command_line
+from cluster._base.user_sources import note_files
 from cluster._course.labs.hosts.folders import Code, read_code
 from cluster._course.labs.process import values
 from cluster._course.labs.process.client import one_line
@@ -108,6 +109,8 @@ class Seams:
             for part, folder in folders.items()
         }
         codes = [seam.code for seam in self.by_part.values()]
+        for code in codes:
+            note_files(code.folder, code.files)
         votes = 2 if any(code.parameters.get("tie_breaker") == host.name for code in codes) else 1
         host.note("lab", {"code": " and ".join(code.title for code in codes), "votes": votes})
 

@@ -38,6 +38,8 @@ class HttpRequest:
     """The client's address."""
     request_info: RequestInfo | None = None
     """What the path names, once that is known."""
+    connection: object = field(default=None, compare=False, repr=False)
+    """Is the same for all requests that have come on one connection."""
 
 
 @dataclass(slots=True)

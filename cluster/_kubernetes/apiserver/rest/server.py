@@ -313,6 +313,7 @@ class HttpsServer:
         if answer is not None:
             return await self._send(request, answer)
         http = _read_head(request)
+        http.connection = request.transport
         claim = None
         if http.user is ANONYMOUS:  # a connection of HTTP/1.1 has one request at a time
             claim = Claim(self._strangers, http.headers, Allowance(CONNECTION_BYTES))

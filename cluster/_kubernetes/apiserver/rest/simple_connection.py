@@ -136,6 +136,7 @@ class SimpleConnection(asyncio.Protocol):
                 found = await self._read_rest(found[1])
             if found is None:
                 return await self.hand_over(None)
+            found[0].connection = transport
             try:
                 answer = await server.handle(found[0])
             except Exception as error:  # aiohttp logs it, and answers 500

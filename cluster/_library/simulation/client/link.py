@@ -14,10 +14,13 @@ import secrets
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from contextvars import Context
+from contextvars import Context, ContextVar
+from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._library.notices import notice
+from cluster._library.simulation import progress
 from cluster._library.simulation.client import clock
 from cluster._library.simulation.client.clock import Timer
 from cluster._world.in_process import IN_PROCESS
@@ -26,6 +29,34 @@ from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Messa
 
 _PING = 0
 """No other request has this number."""
+_LOOK_EVERY = 0.5
+"""Real seconds between two looks at what the cluster is busy with."""
+
+
+@dataclass(slots=True)
+class Call:
+    """One command, one call of the Python API or one click, which has begun at the cluster's time `began`.
+
+    While it `is_open`, the inputs of its tasks have its `id`. What they do later, such as ending a fault whose time is
+    over, is no command of the user's."""
+
+    began: float
+    is_open: bool = True
+    first_action: float | None = None
+    id: str = field(default_factory=lambda: secrets.token_hex(6))
+
+    def began_acting(self, since: float) -> float:
+        if self.first_action is None:
+            self.first_action = since
+        return self.first_action
+
+
+CALL: ContextVar[Call | None] = ContextVar("call", default=None)
+
+
+def open_call() -> Call | None:
+    call = CALL.get()
+    return call if call is not None and call.is_open else None
 
 
 class Link:
@@ -56,6 +87,10 @@ class Link:
         self._ahead = 0.0
         self._may_get_answer = False
         self._unwrap: Callable[[], None] = lambda: None
+        self.ended: asyncio.Future[None] = self._loop.create_future()
+        """Is done when the connection has ended."""
+        self._block: UsageError | None = None
+        self._watch: asyncio.TimerHandle | None = None
 
     async def open(self) -> Mapping[str, Any]:
         """Returns the answer to `follow`. Raises UsageError if the cluster is not up."""
@@ -65,8 +100,9 @@ class Link:
                     await server.connect(self.protocol)
                 else:
                     await self._loop.create_unix_connection(lambda: self.protocol, str(self._layout.control))
+                    self._look_later(time.monotonic())
         except (FileNotFoundError, ConnectionRefusedError):
-            raise self._not_up() from None
+            raise self.why_lost() from None
         self._unwrap = clock.wrap(self._loop)
         answer: Mapping[str, Any] = await self.call("follow", token=self._token)
         return answer
@@ -82,7 +118,28 @@ class Link:
     def is_lost(self) -> bool:
         return self._lost_at is not None
 
-    def _not_up(self) -> UsageError:
+    def _look_later(self, silent_since: float) -> None:
+        with clock.on_clock(None):
+            self._watch = self._loop.call_later(_LOOK_EVERY, self._look, silent_since, context=Context())
+
+    def _look(self, silent_since: float) -> None:
+        """Keeps the program from waiting without a word while the cluster answers nothing."""
+        if self.is_lost:
+            return
+        if error := progress.block_in(self._layout.root):
+            self._block = error
+            self.protocol.close()
+            self._lost()
+            return
+        is_due = not self._turns and time.monotonic() >= silent_since + progress.PATIENCE
+        if is_due and (repetition := progress.repetition_in(self._layout.root)):
+            notice(f"note: {repetition}")
+            silent_since = time.monotonic()
+        self._look_later(silent_since)
+
+    def why_lost(self) -> UsageError:
+        if self._block is not None:
+            return self._block
         text = "the cluster has ended, or its time was set back"
         return UsageError(text, place=str(self._layout.root), remedy="if it is still up, try again", status=1)
 
@@ -91,11 +148,12 @@ class Link:
     def send(self, message: Message) -> None:
         if not self.is_lost:
             self._may_get_answer |= message["op"] == "send"
-            self.protocol.send(message)
+            call = open_call()
+            self.protocol.send(message if call is None else {"command": call.id, **message})
 
     async def call(self, op: str, **fields: Any) -> Any:
         if self.is_lost:
-            raise self._not_up()
+            raise self.why_lost()
         req = next(self._requests)
         future = self._answers[req] = self._loop.create_future()
         self.send({"op": op, "req": req, **fields})
@@ -120,9 +178,12 @@ class Link:
         if self.is_lost:
             return
         self._lost_at = time.monotonic()
+        self.ended.set_result(None)
+        if self._watch is not None:
+            self._watch.cancel()
         for future in self._answers.values():
             if not future.done():
-                future.set_exception(self._not_up())
+                future.set_exception(self.why_lost())
         while self._timers:
             self.add_timer(self._timers.pop()[2])
 

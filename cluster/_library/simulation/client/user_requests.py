@@ -6,74 +6,104 @@ of the user's actions.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import name_of, namespace_of
-from cluster._library.simulation import writes
-from cluster._library.simulation.client.link import Link
-from cluster._world.held_faults.owners import origin
+from cluster._library.simulation import noting, writes
+from cluster._library.simulation.client.link import Call, Link
+from cluster._library.simulation.commands import API_WRITES, STORE_WRITES
 from cluster._world.host import Address, Envelope
 from cluster._world.rpc_batching import BATCH_SUFFIX
 
 USER_HOSTS = ("cli-", "observer")
 """The hosts of commands and of the Python API begin so. Those of workloads must get what they ask for."""
 _READS = ("get", "list", "table", "get-scale")
-_WRITES = ("create", "update", "patch", "delete", "evict")
-_OF_STORE = (
-    *(f"store.{verb}" for verb in ("put", "delete", "txn", "compact", "quota", "move-leader")),
-    *(f"store.member.{verb}" for verb in ("add", "promote", "remove", "replace")),
-)
-"""These change the store past the API. They are listed among the actions, but no entry is made for them."""
+_IN_DOUBT = ("Timeout", "InternalError")
+"""After these errors, a write may still be carried out."""
 
 
-@dataclass(slots=True)
-class Call:
-    """One command, or one call of the Python API, which has begun at the cluster's time `began`."""
+@dataclass(frozen=True, slots=True)
+class _Sent:
+    """A write that waits for its answer. One to the store has no `verb`, and no entry of a timeline repeats it."""
 
-    began: float
-    first_action: float | None = None
+    verb: str
+    kind: str
+    body: Any
+    since: float
+    call: Call
 
-    def began_acting(self, since: float) -> float:
-        if self.first_action is None:
-            self.first_action = since
-        return self.first_action
+    def __str__(self) -> str:
+        if not self.verb:
+            return self.kind.replace(".", " ")
+        name = self.body.get("name") or self.body.get("object", {}).get("metadata", {}).get("name", "")
+        return f"{self.verb} {self.kind.lower()}/{name}".removesuffix("/")
 
 
 class UserRequests:
     def __init__(self, link: Link, call: Callable[[], Call]) -> None:
         self._link = link
         self._call = call
-        self._writes: dict[int, tuple[str, Any, float]] = {}
+        self._writes: dict[int, _Sent] = {}
 
     def sending(self, id: int, dst: Address, kind: str, body: Any) -> Any:
-        if kind.removesuffix(BATCH_SUFFIX) in _OF_STORE and "fault" not in origin():
-            self._writes[id] = "", kind.removesuffix(BATCH_SUFFIX), self._link.now()
+        if _writes_to_store(kind, body):
+            self._follow(id, "", kind.removesuffix(BATCH_SUFFIX), body)
         if not dst.startswith("apiserver-") or type(body) is not dict:
             return body
         verb, now = kind.partition(".")[2], self._link.now()
         is_look = self._link.is_stopped and self._link.cache_version and now == self._call().began
         if verb in _READS and is_look and not body.keys() & {"resourceVersion", "continue"}:
             return {**body, "resourceVersion": self._link.cache_version}
-        # The write of a fault, such as a drain's, is a part of that action.
-        if verb.startswith(_WRITES) and not body.get("dryRun") and "fault" not in origin():
-            self._writes[id] = verb, body.get("object", {}).get("kind") or kind.partition(".")[0], now
+        if verb.startswith(API_WRITES) and not body.get("dryRun"):
+            self._follow(id, verb, body.get("object", {}).get("kind") or kind.partition(".")[0], body)
         return body
 
-    def answered(self, envelope: Envelope) -> None:
-        if (sent := self._writes.pop(envelope.corr, None)) is None or not _has_succeeded(envelope.body):
+    def _follow(self, id: int, verb: str, kind: str, body: Any) -> None:
+        if noting.is_part_of_action():  # as the writes of a drain are
             return
-        verb, kind, since = sent
-        if not verb:
-            fields = {"since": since, "began": self._call().began_acting(since), "writes": True}
-            return self._link.send({"op": "action", "action": {**fields, "text": kind.replace(".", " ")}})
+        sent = _Sent(verb, kind, body, self._link.now(), self._call())
+        for earlier_id, earlier in list(self._writes.items()):
+            if earlier.call is sent.call and (earlier.verb, earlier.kind, earlier.body) == (verb, kind, body):
+                del self._writes[earlier_id]  # this is another attempt of the same write
+        self._writes[id] = sent
+
+    def answered(self, envelope: Envelope) -> None:
+        if envelope.corr not in self._writes or _is_in_doubt(envelope.body):
+            return
+        sent = self._writes.pop(envelope.corr)
+        if not _has_succeeded(envelope.body):
+            return
+        if not sent.verb:
+            return self._note(sent, {"since": sent.since, "text": str(sent), "writes": True})
         result = envelope.body["ok"]
-        for obj in result["items"] if verb == "delete-collection" else [result]:
-            write = _write(verb, kind, obj)
-            if action := writes.action_of(write, since, self._call().began_acting(since)):
-                self._link.send({"op": "action", "action": action})
+        for obj in result["items"] if sent.verb == "delete-collection" else [result]:
+            write = writes.with_bus(_write(sent.verb, sent.kind, obj), sent.body)
+            if action := writes.action_of(write, sent.since, sent.since):
+                self._note(sent, action)
+
+    def note_unanswered(self, call: Call) -> None:
+        """Notes the writes of a call that ends without knowing whether they were carried out."""
+        for id in [id for id, sent in self._writes.items() if sent.call is call]:
+            sent = self._writes.pop(id)
+            self._note(sent, {"since": sent.since, "text": f"{sent} (no answer)", "writes": True})
+
+    def _note(self, sent: _Sent, action: Mapping[str, Any]) -> None:
+        """An answer arrives outside of its call's tasks, so the command is named here."""
+        message = {"op": "action", "action": {**action, "began": sent.call.began_acting(sent.since)}}
+        self._link.send({**message, "command": sent.call.id} if sent.call.is_open else message)
+
+
+def _writes_to_store(kind: str, body: Any) -> bool:
+    if kind == "store.alarm":
+        return bool(body[2] != "list")
+    return kind.removesuffix(BATCH_SUFFIX) in STORE_WRITES
+
+
+def _is_in_doubt(answer: Any) -> bool:
+    return type(answer) is dict and answer.get("error", {}).get("reason") in _IN_DOUBT
 
 
 def _has_succeeded(answer: Any) -> bool:
@@ -82,6 +112,6 @@ def _has_succeeded(answer: Any) -> bool:
 
 
 def _write(verb: str, kind: str, result: Any) -> writes.Write:
-    action, _, subresource = verb.replace("evict", "delete").removesuffix("-collection").partition("-")
+    action, _, subresource = verb.replace("evict", "create-eviction").removesuffix("-collection").partition("-")
     kind = kind if subresource == "scale" else kind_key(result)
     return writes.Write(action, kind, namespace_of(result), name_of(result), subresource, result)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from operator import itemgetter
 from pathlib import Path
@@ -11,11 +11,13 @@ from random import Random
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._base.program import cluster_command
+from cluster._library.notices import notice
 from cluster._library.simulation.client.bus import NoStreams, RemoteBus, RemoteClock
 from cluster._library.simulation.client.clock import on_clock, present_clock
 from cluster._library.simulation.client.disk import RemoteDisk
-from cluster._library.simulation.client.link import Link
-from cluster._library.simulation.client.user_requests import USER_HOSTS, Call, UserRequests
+from cluster._library.simulation.client.link import CALL, Call, Link, open_call
+from cluster._library.simulation.client.user_requests import USER_HOSTS, UserRequests
 from cluster._library.simulation.files import seconds_text
 from cluster._world.held_faults.owners import origin
 from cluster._world.host import Address, Envelope, Host, Refusal
@@ -30,7 +32,10 @@ class SimulatedWorld(ProcWorld):
     def __init__(self, directory: Path | str) -> None:
         super().__init__(directory)
         self.link = Link(self.layout, self._take)
-        self.latest_call = Call(0.0)
+        self.on_halt: Callable[[], None] = self._mention_halt
+        """Is called when another command has stopped the time that this program was moving."""
+        self._latest_call = Call(0.0, is_open=False)
+        self._requests: dict[Address, UserRequests] = {}
         self._facts: Mapping[str, Any] = {}
         self._buses: dict[Address, RemoteBus] = {}
         self._names = itertools.count()
@@ -69,9 +74,27 @@ class SimulatedWorld(ProcWorld):
 
     @contextmanager
     def in_cluster_time(self, *, drives: bool = True) -> Iterator[None]:
+        """A block that `drives` is one command for `time back`, unless it is a part of another such block."""
         with on_clock(self.link), self.link.driving(int(drives)):
-            self.latest_call = Call(self.link.now())
-            yield
+            call = self._latest_call = Call(self.link.now(), is_open=drives)
+            if outer := open_call():
+                call.id, call.is_open = outer.id, True
+            before = CALL.get()
+            CALL.set(call)
+            try:
+                yield
+            finally:
+                for requests in self._requests.values():
+                    requests.note_unanswered(call)
+                call.is_open = False
+                CALL.set(before)
+
+    def _call(self) -> Call:
+        return open_call() or self._latest_call
+
+    def _mention_halt(self) -> None:
+        command = cluster_command(self.layout.root, "time", "run")
+        notice(f"note: another command has stopped the time, so this one waits; `{command}` lets it go on")
 
     @contextmanager
     def following(self) -> Iterator[None]:
@@ -98,8 +121,9 @@ class SimulatedWorld(ProcWorld):
 
     async def join(self, name: Address, machine: str) -> Host:
         boot = (await self.call("join", name=name, machine=machine))["boot"]
-        requests = UserRequests(self.link, lambda: self.latest_call) if name.startswith(USER_HOSTS) else None
-        bus = self._buses[name] = RemoteBus(self.link, name, boot, requests)
+        if name.startswith(USER_HOSTS):
+            self._requests[name] = UserRequests(self.link, self._call)
+        bus = self._buses[name] = RemoteBus(self.link, name, boot, self._requests.get(name))
         clock, rng = RemoteClock(self.link, self.time_origin), Random(f"{self._facts['seed']}/{name}/{boot}")
         return Host(
             name, machine, boot, clock, rng, bus, RemoteDisk(self.layout, name), NoStreams(), bus.note, ports=bus
@@ -118,6 +142,8 @@ class SimulatedWorld(ProcWorld):
                 bus.deliver(envelope)
         elif "refusal" in message and (bus := self._buses.get(message["host"])):
             bus.refused(Refusal(*message["refusal"]))
+        elif "halted" in message:
+            self.on_halt()
 
     # ── what the log of inputs is to keep ────────────────────────────────────────────────────────────────────
 
@@ -126,7 +152,7 @@ class SimulatedWorld(ProcWorld):
 
     def note_action(self, action: Mapping[str, Any]) -> None:
         """Takes the fields of `actions.Action`, apart from `began`."""
-        self.link.send({"op": "action", "action": {**action, "began": self.latest_call.began_acting(action["since"])}})
+        self.link.send({"op": "action", "action": {**action, "began": self._call().began_acting(action["since"])}})
 
     def note_spec(self, data: bytes) -> None:
         """Takes the new content of the cluster's file, which going back has to restore."""

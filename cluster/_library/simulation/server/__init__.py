@@ -7,6 +7,7 @@ pacing          decides how far time may go
 steps           finds the next message or decision
 recorder        writes the journals and logs, and keeps the digest
 timeline        one simulation with its inputs and files, and their repetition
+own_code        notices that the user's files have changed before a repetition
 checkpoints     frozen copies of the process, from which a repetition can begin
 control_server  the control socket, and the turns in which time passes
 api_ports       the ports for kubectl

@@ -5,7 +5,8 @@ It has the supervisor's operations (`cluster/_world/proc/supervisor/control_serv
     follow {token} -> state: time now waits for this connection after each message, until it reports
     hold {token} -> state: time waits for that connection     report {turns, timer, drive}: its turns are over
     time {} -> state          stop {} -> state          run {speed} -> state
-    step {to, seconds, hosts, kinds} -> [record]              back {to} | redo {}: ends all connections
+    step {to, seconds, hosts, kinds} -> [record], or None if another command has ended it
+    back {to, position, undoes, token} | redo {token}: ends all connections, and answers only to refuse
     files {name} -> {file: size}                              read {name, file, offset, size} -> bytes
     send, note, note-fault, action, spec: inputs without an answer (`simulation.py`)
 """
@@ -20,7 +21,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from math import inf
-from typing import Any
+from typing import Any, ClassVar
 
 from cluster._base.errors import UsageError
 from cluster._library.simulation.files import NEEDS_PROCESSES
@@ -78,6 +79,9 @@ class Owner:
 
 
 class ControlServer:
+    _ANNOUNCES_STOPS: ClassVar[bool] = True
+    """Whether a program that was moving a stopped cluster gets the message {halted} when another one stops it."""
+
     def __init__(self, layout: Layout, timeline: Timeline, pace: Pace, owner: Owner) -> None:
         self.layout = layout
         self.pace = pace
@@ -252,6 +256,7 @@ class ControlServer:
             self._timeline.flush()
         facts = {"speed": self.pace.speed, "digest": self._timeline.recorder.digest(), "epoch": EPOCH}
         problems = {"failure": self.simulation.failure, "differs_since": self._timeline.differs_since}
+        problems["has_unwritten_inputs"] = self._timeline.has_unwritten_inputs
         return {**self.state(), **facts, **problems, **self._owner.facts()}
 
     def _follow(self, connection: Connection, message: Message) -> Message:
@@ -268,8 +273,13 @@ class ControlServer:
         raise UsageError("this connection has ended", status=1)
 
     def _stop(self, connection: Connection, message: Message) -> Message:
+        halted = [number for number, each in self.pace.followers.items() if each.drive > each.revoked]
+        was_stopped = self.pace.is_stopped
         self.pace.stop()
-        self._end_step([])
+        self._end_step(None)
+        for number in halted:
+            if was_stopped and number != connection.number and self._ANNOUNCES_STOPS:
+                self._send(self._connections[number], {"halted": True})
         return self._time(connection, {"flush": True})
 
     def _run(self, connection: Connection, message: Message) -> Message:
@@ -277,7 +287,7 @@ class ControlServer:
         speed = self.pace.speed if message["speed"] is None else float(message["speed"])
         if not speed > 0:
             raise UsageError(f"{speed} is no speed")
-        self._end_step([])
+        self._end_step(None)
         self.pace.run(time.monotonic(), self.simulation.now, speed)
         return self._time(connection, message)
 
@@ -293,7 +303,7 @@ class ControlServer:
         self._step = step, _Waiting(connection, message["req"])
         return _LATER
 
-    def _end_step(self, found: Sequence[Record]) -> None:
+    def _end_step(self, found: Sequence[Record] | None) -> None:
         if self._step is not None:
             waiting, self._step = self._step[1], None
             self._timeline.flush()

@@ -2,6 +2,9 @@
 
 A stopped cluster answers a read from an apiserver's cache, which takes no time. For any other request it moves until
 the answer is there. That includes the watch of a kubectl that waits for something, as `kubectl delete` does.
+
+kubectl names its run in a header, and Helm makes all requests of a run on one connection. Another program may be an
+operator that never ends. So the writes on its connection are one command only until a user does something else.
 """
 
 from __future__ import annotations
@@ -15,6 +18,8 @@ from functools import partial
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._kubernetes.apiserver.auth.attributes import SUPERUSERS, GroupAuthorizer, PolicyRule
+from cluster._kubernetes.apiserver.auth.authorization import PUBLIC_PATHS, authorize
 from cluster._kubernetes.apiserver.config import HttpsConfig
 from cluster._kubernetes.apiserver.rest import over_bus
 from cluster._kubernetes.apiserver.rest.http_messages import (
@@ -29,10 +34,12 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
     error_response,
     warning_headers,
 )
+from cluster._kubernetes.apiserver.rest.request_attributes import attributes_of
+from cluster._kubernetes.apiserver.rest.request_info import NonResourceInfo
 from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
 from cluster._kubernetes.apiserver.rest.server import HttpsServer
 from cluster._library.simulation import writes
-from cluster._library.simulation.client.user_requests import Call
+from cluster._library.simulation.client.link import Call
 from cluster._library.simulation.files import Endpoint, Settings
 from cluster._library.simulation.server.control_server import ControlServer
 from cluster._world.proc.supervisor.control_protocol import Message
@@ -45,12 +52,15 @@ _REACTION = 0.1
 _POLL = 1.0
 """Seconds between two looks of `kubectl drain` at a pod."""
 _MOST_RUNS = 100
+_PUBLIC = GroupAuthorizer("", (PolicyRule(("get",), paths=PUBLIC_PATHS),))
+_IN_DOUBT = (500, 504)
+"""After these answers, a write may still be carried out."""
 _VERBS = {"POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 
 
 @dataclass(frozen=True, slots=True)
 class _Run:
-    """One run of kubectl, before which the user had stopped the cluster `stops` times."""
+    """One run of a program, before which the user had stopped the cluster `stops` times."""
 
     call: Call
     stops: int
@@ -59,15 +69,16 @@ class _Run:
 class _Exchange:
     """One request inside the simulation. Closing it ends the request there."""
 
-    def __init__(self, server: ControlServer, message: Message, run: _Run) -> None:
+    def __init__(self, server: ControlServer, message: Message, run: _Run, command: Call | None) -> None:
         self._server = server
         self._number = server.new_number()
         self._outputs: asyncio.Queue[Message] = asyncio.Queue()
         self._began, self._stops = run.call.began, run.stops
+        self._fields = {} if command is None else {"command": command.id}
         server.readers[self._number] = self._take
         server.pace.requests.add(self._number)
         try:
-            server.submit(self._number, message)
+            server.submit(self._number, {**message, **self._fields})
         except UsageError as error:
             self._take({"end": StatusError("InternalError", str(error)).to_body()})
 
@@ -101,7 +112,7 @@ class _Exchange:
 
     def submit(self, message: Message) -> None:
         with suppress(UsageError):
-            self._server.submit(self._number, message)
+            self._server.submit(self._number, {**message, **self._fields})
 
     def close(self) -> None:
         self._server.pace.requests.discard(self._number)
@@ -119,6 +130,7 @@ class _Handlers:
         text = f"the cluster's time is stopped; `{settings.run_command}` lets it go on"
         self._warning = warning_headers([text])["Warning"]
         self._runs: dict[str, _Run] = {}
+        self._commands: dict[object, _Run] = {}
 
     def _run_of(self, http: HttpRequest) -> _Run:
         """Returns a new one for each request of other programs."""
@@ -129,38 +141,68 @@ class _Handlers:
             del self._runs[next(iter(self._runs))]
         return run
 
+    def _command_for(self, http: HttpRequest, run: _Run) -> Call | None:
+        """Returns the command that the request is a part of, or None for another program's read."""
+        if "kubectl-session" in http.headers:
+            return run.call
+        is_helm = http.headers.get("user-agent", "").startswith("Helm/")
+        if not is_helm and http.method not in _VERBS:
+            return None
+        known = self._commands.pop(http.connection, run)
+        has_user_acted = known.stops != run.stops or known.call.id != self._server.simulation.last_command
+        self._commands[http.connection] = command = run if has_user_acted and not is_helm else known
+        if len(self._commands) > _MOST_RUNS:
+            del self._commands[next(iter(self._commands))]
+        return command.call
+
     async def handle(self, http: HttpRequest) -> HttpAnswer:
+        try:
+            http = _admitted(http)
+        except StatusError as error:
+            return error_response(error)
         self._server.catch_up()
         state = self._server.state()
         polls = state["stopped"] and _command_of(http) == "kubectl drain" and "/pods/" in http.path
         looks = state["stopped"] and state["version"] and not polls
         request = over_bus.request_body(_from_cache(http, state["version"]) if looks else http)
         run = self._run_of(http)
-        exchange = _Exchange(self._server, {**self._fields, "request": request, "delay": _POLL if polls else 0.0}, run)
+        command = self._command_for(http, run)
+        message = {**self._fields, "request": request, "delay": _POLL if polls else 0.0}
+        exchange = _Exchange(self._server, message, run, command)
+        head: Mapping[str, Any] = {}
+        answer: HttpResponse | None = None
         try:
             first = await exchange.next(moves=False)
-            if "head" not in first:
+            head = first.get("head", {})
+            if not head:
+                answer = error_response(_failure(first["end"], http))
+            elif head["form"] == over_bus.RESPONSE:
+                answer = self._response(head, b"".join([data async for _, data in exchange.parts(moves=True)]))
+            else:
+                return _long_answer(head, exchange, http)
+            return answer
+        finally:  # it is cancelled if the program leaves
+            if head.get("form", over_bus.RESPONSE) == over_bus.RESPONSE:
+                if command is not None and (action := _action(http, head, answer, state["now"])):
+                    exchange.submit({"op": "action", "action": {**action, "began": command.began_acting(state["now"])}})
                 exchange.close()
-                return error_response(_failure(first["end"], http))
-            if first["head"]["form"] != over_bus.RESPONSE:
-                return _long_answer(first["head"], exchange, http)
-            body = b"".join([data async for _, data in exchange.parts(moves=True)])
-            answer = self._response(first["head"], body)
-            if write := _write(http, first["head"], answer):
-                action = writes.action_of(write, state["now"], run.call.began_acting(state["now"]))
-                if action is not None:
-                    exchange.submit({"op": "action", "action": action})
-        except BaseException:
-            exchange.close()
-            raise
-        exchange.close()
-        return answer
 
     def _response(self, head: Mapping[str, Any], body: bytes) -> HttpResponse:
         headers = dict(head["headers"])
         if self._server.pace.is_stopped and "resource" in head:
             headers["Warning"] = ", ".join(filter(None, (headers.get("Warning"), self._warning)))
         return HttpResponse(head["status"], body, head["type"], headers)
+
+
+def _admitted(http: HttpRequest) -> HttpRequest:
+    """Returns the part of a request that may become an input. Raises StatusError if its user may not make it.
+
+    Every account of the machine can reach the port, and the log of inputs would keep whatever they send."""
+    attributes = attributes_of(http.method, NonResourceInfo(http.path), http.path, http.query)
+    if SUPERUSERS.allows(http.user, attributes):
+        return http
+    authorize(http.user, attributes, [_PUBLIC])
+    return HttpRequest(http.method, http.path, user=http.user, uri=http.path)
 
 
 def _command_of(http: HttpRequest) -> str:
@@ -182,15 +224,27 @@ def _failure(body: Mapping[str, Any] | None, http: HttpRequest) -> StatusError:
     return StatusError("ServiceUnavailable" if http.method == "GET" else "Timeout", error.message)
 
 
-def _write(http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse) -> writes.Write | None:
-    if http.method not in _VERBS or "resource" not in head or answer.status >= 300 or http.query.get("dryRun"):
+def _action(
+    http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse | None, since: float
+) -> Mapping[str, Any] | None:
+    """Returns the action of a request that has changed something, or may have."""
+    if http.method not in _VERBS or http.query.get("dryRun"):
         return None
+    if answer is None or answer.status in _IN_DOUBT:
+        return {"since": since, "text": f"{_VERBS[http.method]} {http.path} (no answer)", "writes": True}
+    if "resource" not in head or answer.status >= 300:
+        return None
+    return writes.action_of(_write(http, head, answer), since, since)
+
+
+def _write(http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse) -> writes.Write:
     kind, namespace, name, subresource = head["resource"]
     try:
         result = head.get("evicted") or decode_body(answer.body, answer.content_type)
     except StatusError:
         result = None
-    return writes.Write(_VERBS[http.method], kind, namespace, name, subresource, result)
+    write = writes.Write(_VERBS[http.method], kind, namespace, name, subresource, result)
+    return writes.with_http(write, http, answer.status)
 
 
 def _long_answer(head: Mapping[str, Any], exchange: _Exchange, http: HttpRequest) -> HttpAnswer:

@@ -83,6 +83,9 @@ class _Answers(asyncio.Transport):
 class InProcessServer(ControlServer):
     """The server, on its programs' event loop. `facts` and `go_back` are as for `Owner`."""
 
+    _ANNOUNCES_STOPS = False
+    """A stop is not among the inputs that the page repeats, so no program may react to one."""
+
     def __init__(
         self,
         layout: Layout,

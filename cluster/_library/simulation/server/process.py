@@ -1,7 +1,10 @@
 """The life of a simulated cluster's process, which serves one timeline after the other.
 
 Going back ends the present timeline, and repeats its inputs from a checkpoint or from the seed. The control socket
-stays open meanwhile, so a program that connects waits for the end of the repetition.
+stays open meanwhile, so a program that connects waits for the end of the repetition, whose progress is in a file.
+
+A repetition that is interrupted ends where it is. The other outcome is then the one that `redo` can complete: that
+which `back` has left, or that which `redo` was on its way to.
 """
 
 from __future__ import annotations
@@ -19,7 +22,10 @@ from typing import NoReturn
 from cluster._base.config import parse
 from cluster._base.durable import never_remake
 from cluster._base.errors import UsageError
+from cluster._library.simulation import progress
+from cluster._library.simulation.commands import Cut
 from cluster._library.simulation.files import INPUTS, OTHER_INPUTS, SETTINGS, Settings
+from cluster._library.simulation.server import own_code
 from cluster._library.simulation.server.api_ports import ApiPorts
 from cluster._library.simulation.server.checkpoints import INTERVAL, Checkpoints, Order
 from cluster._library.simulation.server.control_server import ControlServer, Owner
@@ -33,6 +39,8 @@ _LEFT = "inputs.left"
 """The name of the log that is being left behind, until the repetition is over."""
 _LAST_ANSWERS = 0.005
 """Real seconds in which the last answers leave before the connections end."""
+_TOKENS_KEPT = 16
+"""Two requests to go back may come at once, and both connections end. The token tells which one was carried out."""
 _DOWN: Order = {}
 
 
@@ -40,6 +48,7 @@ class Process:
     def __init__(self, root: Path, lock: int) -> None:
         self._layout = Layout.of(root)
         self._settings = parse(Settings, json.loads((root / SETTINGS).read_bytes()), place=SETTINGS)
+        progress.create(root)
         self._listener = _listen(self._layout.control)
         self._ports = ApiPorts(self._settings)
         self._checkpoints = Checkpoints(root, (lock, self._listener.fileno(), *self._ports.descriptors()))
@@ -47,7 +56,10 @@ class Process:
         self._started = time.time()
         self._speed = 1.0
         self._other: Message | None = None
-        """The timeline that going back has left: its `end` and `digest`, and the time `since` which it differs."""
+        """The timeline that going back has left. It differs `since` a time and a `position` in the log, has its `end`
+        after so many `inputs` with a `digest`, and has `loaded` these versions of the user's files."""
+        self._repetition: Message = {}
+        """What the user has to know of the latest repetition."""
         self._order: Order | None = None
         """Why the present server is to end."""
         self._ready = -1
@@ -112,7 +124,7 @@ class Process:
 
     def _facts(self) -> Message:
         facts = {"seed": self._settings.seed, "started": self._started, "other": self._other}
-        return {**facts, "checkpoint": self._checkpoints.oldest()}
+        return {**facts, **self._repetition, "checkpoint": self._checkpoints.oldest()}
 
     def _take_checkpoint(self) -> Order | None:
         if not gc.get_freeze_count():
@@ -124,19 +136,24 @@ class Process:
 
     def _order_for(self, request: Message) -> Order:
         """Raises UsageError or OSError, and changes nothing then."""
-        now = self._timeline.simulation.now
-        self._timeline.write_inputs()
+        timeline, now = self._timeline, self._timeline.simulation.now
+        timeline.write_inputs()
+        digest = timeline.recorder.digest()
+        present = {"end": now, "inputs": timeline.position, "digest": digest, "loaded": timeline.loaded}
         if request["op"] == "back":
-            since = float(request["to"])
+            since, position = float(request["to"]), int(request["position"])
             if not 0 <= since <= now:
                 raise UsageError(f"the cluster's time is {now:.3f} s, so it cannot go back to {since:g} s")
-            target = {"source": _LEFT, "until": since, "digest": ""}
+            source, goal = _LEFT, {**present, "end": since, "inputs": position, "digest": ""}
         elif self._other is None:
             raise UsageError("there is nothing to redo", remedy="it follows `time back`", status=1)
         else:
-            since = self._other["since"]
-            target = {"source": OTHER_INPUTS, "until": self._other["end"], "digest": self._other["digest"]}
-        return {**target, "other": {"since": since, "end": now, "digest": self._timeline.recorder.digest()}}
+            since, position = self._other["since"], self._other["position"]
+            source, goal = OTHER_INPUTS, self._other
+        progress.begin_repetition(self._layout.root, goal["end"])
+        other = {**present, "since": since, "position": position}
+        tokens = [*self._repetition.get("carried_out", ()), request.get("token")][-_TOKENS_KEPT:]
+        return {"source": source, "goal": goal, "other": other, "carried_out": tokens}
 
     def _leave_timeline(self, order: Order) -> Order:
         """Ends this process if a checkpoint takes over. Else it begins anew from the seed."""
@@ -153,21 +170,43 @@ class Process:
 
     def _repeat(self, order: Order) -> Order | None:
         """Returns None at its end, or another order in a checkpoint that it has taken on its way."""
-        root, timeline, until = self._layout.root, self._timeline, order["until"]
-        for _ in timeline.repeat(root / order["source"], until, is_whole=bool(order["digest"])):
+        root, timeline, goal = self._layout.root, self._timeline, order["goal"]
+        until, began, look_at = goal["end"], timeline.simulation.now, 0.0
+        for _ in timeline.repeat(root / order["source"], Cut(goal["inputs"], until)):
             timeline.flush()
             now = timeline.simulation.now
+            if time.monotonic() >= look_at and now < until:
+                look_at = time.monotonic() + progress.LOOK_EVERY
+                progress.report_repetition(root, progress.Repetition(began, now, until))
+                if progress.is_interrupted(root):
+                    self._end_repetition(order, is_interrupted=True)
+                    return None
             is_near = now >= until - 2 * INTERVAL
             if is_near and self._checkpoints.is_due(now) and (later := self._take_checkpoint()) is not None:
                 return later
-        if order["digest"] not in ("", timeline.recorder.digest()) and timeline.differs_since is None:
+        if goal["digest"] not in ("", timeline.recorder.digest()) and timeline.differs_since is None:
             timeline.differs_since = until
-        os.replace(root / _LEFT, root / OTHER_INPUTS)
-        self._other, self._speed = order["other"], order["speed"]
-        for number in list(timeline.simulation.programs):
-            timeline.submit(number, {"op": "closed", "cut_off": True})
-        timeline.flush()
+        self._end_repetition(order, is_interrupted=False)
         return None
+
+    def _end_repetition(self, order: Order, *, is_interrupted: bool) -> None:
+        root, timeline, goal = self._layout.root, self._timeline, order["goal"]
+        reached = Cut(timeline.position, timeline.simulation.now)
+        original = [own_code.Loaded(*each) for each in goal["loaded"]]
+        changes = own_code.changes(original, timeline.loaded, reached.position)
+        short_of = goal["end"] if is_interrupted else None
+        self._repetition = {**changes._asdict(), "short_of": short_of, "carried_out": order["carried_out"]}
+        timeline.cut_off(root / order["source"])
+        if is_interrupted and order["source"] == OTHER_INPUTS:
+            (root / _LEFT).unlink()
+            self._other = {**goal, "since": reached.time, "position": reached.position}
+        else:
+            os.replace(root / _LEFT, root / OTHER_INPUTS)
+            parting = {"since": reached.time, "position": reached.position} if is_interrupted else {}
+            self._other = {**order["other"], **parting}
+        self._speed = order["speed"]
+        timeline.flush()
+        progress.report_repetition(root, None)
 
 
 def _listen(path: Path) -> socket.socket:

@@ -55,6 +55,8 @@ class Simulation:
         self.outputs: list[tuple[int, Message]] = []
         self.programs: dict[int, Program] = {}
         self.last_program = SERVER
+        self.last_command = ""
+        """The ID of the latest command that has had an action noted."""
         self.targets: dict[Address, str] = {}
         self.changed_at: dict[Address, float] = {}
         """Since when each host has been in its present state."""
@@ -171,6 +173,7 @@ class Simulation:
         self.events.append({"n": number, "time": time, "host": host, "boot": 0, "event": event, "data": data})
 
     def _note_action(self, program: Program, message: Message) -> None:
+        self.last_command = message.get("command", "")
         if message["action"]["writes"]:
             self._user_write = self.now, message["action"].get("version", "")
 

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from cluster._base.durable import replace_file
+from cluster._base.listing import entries
+from cluster._base.user_sources import take_sources
 from cluster._library.connection.session import SPEC, SPEC_COPY
 from cluster._library.simulation import input_log
+from cluster._library.simulation.commands import Cut, has_begun_before
 from cluster._library.simulation.files import INPUTS, Settings
-from cluster._library.simulation.input_log import Input
+from cluster._library.simulation.input_log import MARK, Input
+from cluster._library.simulation.server.own_code import Loaded
 from cluster._library.simulation.server.recorder import FOLDERS, Recorder
 from cluster._library.simulation.server.simulation import SERVER, Simulation
 from cluster._world.journal import Record
@@ -21,6 +25,8 @@ from cluster._world.wire import pack, unpack
 _STRIDE = 1.0
 """Simulated seconds of a repetition whose records are in memory together."""
 _DIGITS = 8
+_MARK_EVERY = 1.0
+"""Simulated seconds after which a cluster that runs the user's code logs its digest, even if it gets no input."""
 
 
 class Timeline:
@@ -29,23 +35,38 @@ class Timeline:
         self.recorder = Recorder(layout, settings.log_level)
         self.differs_since: float | None = None
         """The time of the first input before which a repetition has not done what the original did."""
+        self.position = 0
+        """The number of inputs so far."""
+        self.loaded: list[Loaded] = []
+        self._versions: dict[str, str] = {}
+        self._logged_at = 0.0
         self._root = layout.root
         self._unwritten = bytearray()
         self._log_size = 0
+        take_sources()  # those of an earlier timeline
 
     def submit(self, sender: int, message: Message) -> Sequence[Record]:
         """Logs an input and applies it. Returns the records that it has led to."""
         message = unpack(pack(message))  # a repetition gets lists where this has tuples
         self._unwritten += input_log.encode(Input(self.simulation.now, sender, message, self._short_digest()))
-        self.simulation.apply(sender, message)
+        self.position, self._logged_at = self.position + 1, self.simulation.now
+        if message["op"] != MARK:
+            self.simulation.apply(sender, message)
         return self._record()
 
     def advance(self, until: float) -> Sequence[Record]:
         """Advances the simulation, and returns the new records."""
         self.simulation.advance(until)
-        return self._record()
+        records = self._record()
+        if self.loaded and self.simulation.now >= self._logged_at + _MARK_EVERY and not self.simulation.failure:
+            self.submit(SERVER, {"op": MARK})
+        return records
 
     def _record(self) -> Sequence[Record]:
+        for file, version in take_sources().items():
+            if self._versions.get(file) != version:
+                self._versions[file] = version
+                self.loaded.append(Loaded(self.position, file, version))
         records = self.simulation.records.copy()
         self.simulation.records.clear()
         self.recorder.add(records)
@@ -64,6 +85,10 @@ class Timeline:
             self.write_inputs()
         except OSError as error:
             self.recorder.error = str(error)
+
+    @property
+    def has_unwritten_inputs(self) -> bool:
+        return bool(self._unwritten)
 
     def write_inputs(self) -> None:
         """Raises OSError."""
@@ -86,40 +111,67 @@ class Timeline:
             path.unlink()
 
     def _written(self) -> list[Path]:
-        return [path for folder in FOLDERS for path in sorted((self._root / folder).iterdir())]
+        return [path for folder in FOLDERS for path in entries(self._root / folder)]
 
     # ── repeating ────────────────────────────────────────────────────────────────────────────────────────────
 
-    def repeat(self, source: Path, until: float, *, is_whole: bool) -> Iterator[None]:
-        """Goes on with the inputs of a log that begins as this one's own, and yields whenever time has passed.
-
-        It ends at `until`, before the inputs of that instant unless it `is_whole`. Those at 0 start the cluster."""
-        _copy_beginning(source, self._root / INPUTS, self._log_size)
-        for entry in input_log.read(source, self._log_size + len(self._unwritten)):
-            if entry.time >= until and entry.time > 0 and not is_whole:
+    def repeat(self, source: Path, end: Cut) -> Iterator[None]:
+        """Goes on with the inputs of a log that begins as this one's own. It yields where it may be broken off."""
+        self._take_beginning(source)
+        for entry in input_log.read(source, self._log_end()):
+            if self.position >= end.position:
                 break
             yield from self._pass_time(entry.time)
             if self.differs_since is None and entry.digest != self._short_digest():
                 self.differs_since = entry.time
             self.submit(entry.sender, entry.message)
             self._drop_outputs()
-        yield from self._pass_time(until)
+        yield from self._pass_time(end.time)
+
+    def cut_off(self, source: Path) -> None:
+        """Ends the programs of a repetition that is over, and notes the actions that they were in the middle of.
+
+        Such a write may still take effect, so the log must not be silent about it."""
+        for _, entry in input_log.with_operation(source, "action", self._log_end()):
+            if has_begun_before(entry, self.simulation.now):
+                first = entry.message["action"]
+                text = f"{first['text']} (cut off by going back)"
+                action = {"since": first["since"], "began": first["began"], "text": text, "writes": first["writes"]}
+                self.submit(SERVER, {**entry.message, "action": action})
+        for number in list(self.simulation.programs):
+            self.submit(number, {"op": "closed", "cut_off": True})
+
+    def _log_end(self) -> int:
+        return self._log_size + len(self._unwritten)
+
+    def _take_beginning(self, source: Path) -> None:
+        """Begins this timeline's log with the part that it shares with the source. A full disk leaves it in memory."""
+        size, unwritten = self._log_size, self._unwritten
+        self._log_size, self._unwritten = 0, bytearray()
+        with source.open("rb") as old:
+            while data := old.read(min(size - old.tell(), 1 << 20)):
+                self._unwritten += data
+                with suppress(OSError):
+                    self.write_inputs()
+        self._unwritten += unwritten
 
     def _pass_time(self, until: float) -> Iterator[None]:
         while self.simulation.now < until and not self.simulation.failure:
-            self.advance(min(until, self.simulation.now + _STRIDE))
+            self.simulation.advance(min(until, self.simulation.now + _STRIDE))
+            self._record()
             self._drop_outputs()
             yield
 
     def _drop_outputs(self) -> None:
         """No program listens to a repetition. It only writes the cluster's file again, as a program has done."""
         for number, message in self.simulation.outputs:
-            for name in (SPEC, SPEC_COPY) if number == SERVER and message["op"] == "spec" else ():
-                replace_file(self._root / name, message["data"], sync=False)
+            if number == SERVER and message["op"] == "spec":
+                self._write_spec(message["data"])
         self.simulation.outputs.clear()
 
-
-def _copy_beginning(source: Path, target: Path, size: int) -> None:
-    with source.open("rb") as old, target.open("wb") as new:
-        while data := os.read(old.fileno(), min(size - new.tell(), 1 << 20)):
-            new.write(data)
+    def _write_spec(self, data: bytes) -> None:
+        try:
+            for name in (SPEC, SPEC_COPY):
+                replace_file(self._root / name, data, sync=False)
+        except OSError as error:
+            self.recorder.error = str(error)

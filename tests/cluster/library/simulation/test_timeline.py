@@ -9,6 +9,7 @@ from cluster._base.config import ClusterSpec
 from cluster._kubernetes.topology import placements
 from cluster._library.connection.session import SPEC
 from cluster._library.simulation import input_log
+from cluster._library.simulation.commands import Cut, cut_before
 from cluster._library.simulation.files import INPUTS, Settings
 from cluster._library.simulation.server.simulation import Simulation
 from cluster._library.simulation.server.timeline import Timeline
@@ -64,7 +65,7 @@ def test_neither_the_turns_nor_a_repetition_change_the_digest(timeline_in, tmp_p
     answers = [message["deliver"] for _, message in whole.simulation.outputs if "deliver" in message]
     assert [len(answer[-1]["ok"]["items"]) for answer in answers] == [1]
 
-    list(repeated.repeat(tmp_path / "cut" / INPUTS, END, is_whole=True))
+    list(repeated.repeat(tmp_path / "cut" / INPUTS, Cut(cut.position, END)))
     repeated.flush()
     assert (repeated.recorder.digest(), repeated.differs_since) == (digest, None)
     assert (tmp_path / "repeated" / SPEC).read_bytes() == b"another spec"
@@ -75,11 +76,12 @@ def test_neither_the_turns_nor_a_repetition_change_the_digest(timeline_in, tmp_p
 def test_a_repetition_ends_before_the_inputs_of_its_last_instant_and_notices_another_run(timeline_in, tmp_path):
     play(timeline_in("first"), lambda: END)
     earlier, other = timeline_in("earlier"), timeline_in("other", seed=2)
-    list(earlier.repeat(tmp_path / "first" / INPUTS, 0.7, is_whole=False))
+    end = cut_before(input_log.read(tmp_path / "first" / INPUTS), 0.7)
+    list(earlier.repeat(tmp_path / "first" / INPUTS, end))
     earlier.flush()
     assert (earlier.simulation.now, earlier.simulation.world.running("store-1")) == (0.7, True)
     assert max(each.time for each in input_log.read(tmp_path / "earlier" / INPUTS)) == 0.5
-    list(other.repeat(tmp_path / "first" / INPUTS, 0.7, is_whole=False))
+    list(other.repeat(tmp_path / "first" / INPUTS, end))
     assert other.differs_since in (0.0, 0.5)
 
 

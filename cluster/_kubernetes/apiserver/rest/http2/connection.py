@@ -231,6 +231,7 @@ class Http2Connection(asyncio.Protocol):
             request = HttpRequest("", "")
             try:
                 request = self._take_request(stream)
+                request.connection = self._transport
                 answer = await self._server.handle(request)
             except StatusError as error:
                 answer = error_response(error)
