@@ -43,6 +43,7 @@ from cluster._experiments.report.cap.text import (
 from cluster._kubernetes.topology import ENGINE_MODULES, members, store_machines
 from cluster._library.connection.session import CLIENT_MACHINE, STATE, Session, folder, load_spec
 from cluster._library.lifecycle.boot import temporary_processes
+from cluster._library.simulation.noting import noted_change
 from cluster._library.spec.option_names import cluster_option
 from cluster._library.spec.subnets import free_subnet
 from cluster._world.interface import World
@@ -396,7 +397,8 @@ async def _on_running(cluster: str, seconds: float, pause: float) -> CapReport:
             machines = {m: hosts[m] for m in names}
         keepalive = spec.timing.watch_keepalive
         setup = CapSetup(names, machines, seconds, pause, keepalive=keepalive, engine=spec.engine, etcd=session.etcd)
-        return await run_cap(session.world, setup)
+        with noted_change(session.world, "cap, with its partition of the store", None, ()):
+            return await run_cap(session.world, setup)
 
 
 def _print_running(report: CapReport, output: str) -> int:

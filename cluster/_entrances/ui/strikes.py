@@ -21,6 +21,7 @@ from cluster._library.connection.context import LiveContext
 from cluster._library.injection import faults as listing
 from cluster._library.injection.custody import SharedCustody
 from cluster._library.injection.fault_list import spec_of
+from cluster._library.simulation.noting import note_boot
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
 from cluster._world.faults import NODE_RULES, Rule
 from cluster._world.held_faults.listing import faults_in
@@ -111,6 +112,8 @@ class Strikes:
         if what not in ("down", "paused"):
             raise UsageError("this fault is over already")
         await (self._world.restart(name) if what == "down" else self._world.resume(name))
+        if what == "down":
+            note_boot(self._world, name)
         return [("restart" if what == "down" else "resume", name)]
 
     async def heal_each(self, ids: Sequence[str]) -> list[Command]:

@@ -10,7 +10,7 @@ from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
 from cluster._kubernetes.topology import store_machines
 from cluster._library.notices import notice
-from cluster._library.simulation.noting import note_change
+from cluster._library.simulation.noting import noted_change
 
 if TYPE_CHECKING:
     from store.client.admin import AdminClient, Membership
@@ -32,7 +32,9 @@ async def add_member(
     member = member or f"store-{context.next_member()}"
     machine = await machine_for(context, await admin.members(), member, machine)
     await _warn_of_etcd(context)
-    await membership.add_member(context, admin, member, machine, within=within, learner=learner)
+    is_as_grow = not learner and machine == membership.free_machine(context, member)
+    with noted_change(context.world, f"add {member}", {"grow": None} if is_as_grow else None, [member]):
+        await membership.add_member(context, admin, member, machine, within=within, learner=learner)
     return member
 
 
@@ -44,11 +46,12 @@ async def _warn_of_etcd(context: RunContext, instead_of: str = "") -> None:
 async def remove_member(context: RunContext, member: str) -> None:
     admin = await admin_of(context, "remove")
     now = await admin.members()
-    if now.role(member):
-        await admin.remove(member)
-    elif member not in store_machines(context.spec):
+    if not now.role(member) and member not in store_machines(context.spec):
         raise _unknown(member, now)
-    await membership.discard_member(context, member)
+    with noted_change(context.world, f"remove {member}", {"shrink": member} if now.role(member) else None, [member]):
+        if now.role(member):
+            await admin.remove(member)
+        await membership.discard_member(context, member)
 
 
 async def replace_member(
@@ -63,9 +66,12 @@ async def replace_member(
     if now.role(new) != "voter" or now.role(old):
         machine = await machine_for(context, now, new, machine)
         await _warn_of_etcd(context, old)
-        await membership.add_member(context, admin, new, machine, within=within, instead_of=old)
+        entry = {"replaceMember": old} if machine == store_machines(context.spec).get(old) else None
+        with noted_change(context.world, f"replace {old} by {new}", entry, [old, new]):
+            await membership.add_member(context, admin, new, machine, within=within, instead_of=old)
     elif old in store_machines(context.spec):
-        await membership.discard_member(context, old)
+        with noted_change(context.world, f"remove {old}", None, [old]):
+            await membership.discard_member(context, old)
     return new
 
 
@@ -105,13 +111,12 @@ async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[
     if not re.fullmatch(r"worker-(0|[1-9][0-9]*)", machine):
         raise UsageError(f"{machine!r} is not a worker's name", place="node add", remedy="such as worker-3")
     context.spec.addresses.machine_ip(machine)  # UsageError for a number that has no address
-    since, hosts = context.world.time(), await membership.add_workers(context, [machine])
-    note_change(context.world, since, f"add {machine}", {"join": None})
-    return machine, hosts
+    with noted_change(context.world, f"add {machine}", {"join": None}, [machine]):
+        return machine, await membership.add_workers(context, [machine])
 
 
 async def remove_worker(context: RunContext, machine: str) -> None:
     if machine not in (await context.shape()).hosts or not machine.startswith("worker-"):
         raise UsageError(f"there is no worker {machine!r}", place="node remove")
-    note_change(context.world, context.world.time(), f"remove {machine}", {"leave": machine})
-    await membership.remove_worker(context, machine)
+    with noted_change(context.world, f"remove {machine}", {"leave": machine}, [machine]):
+        await membership.remove_worker(context, machine)

@@ -10,6 +10,7 @@ import uuid
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from cluster._base.cluster_names import in_world
@@ -18,7 +19,7 @@ from cluster._experiments.execution.named_faults import Act, Name, NamedFaults, 
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.scenario.model import Step
 from cluster._library.injection.faults import joint_id
-from cluster._library.simulation.noting import note_step
+from cluster._library.simulation.noting import noted_step
 from cluster._world.held_faults.listing import faults_in
 from cluster._world.held_faults.owners import as_run
 from cluster._world.interface import World
@@ -41,10 +42,7 @@ class SharedCustody(NamedFaults):
         """Maps the key of each fault that is listed before its action has returned to its ID."""
 
     async def carry_out(self, action: ActionContext, act: Act) -> ActionResult:
-        since = self._world.time()
-        result = await super().carry_out(action, act)
-        note_step(self._world, since, action.step, result)
-        return result
+        return await noted_step(self._world, action, partial(super().carry_out, action, act))
 
     async def _carry_out_as(self, name: Name, action: ActionContext, act: Act) -> ActionResult:
         action.on_storing = lambda targets, holder: self._announce(name, action.step, targets, holder)

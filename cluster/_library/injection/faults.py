@@ -20,6 +20,7 @@ from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.session import Session, hides_faults
 from cluster._library.injection.fault_list import Row, spec_of
+from cluster._library.simulation.noting import note_boot
 from cluster._world.held_faults.listing import by_fault, faults_in
 from cluster._world.interface import World
 
@@ -142,6 +143,7 @@ async def heal_everything(cluster: Session | World) -> Sequence[str]:
             await attempt(heal_row(cluster, row))
     for name in ended:
         await attempt(world.call("revive", name=name))
+        note_boot(world, name)
     # These come last, because they need the API. A cordon cannot end before the alarm, which refuses its write.
     stored = [row for row in rows if spec_of(row).is_stored]
     for row in sorted(stored, key=lambda row: spec_of(row).holds != "alarmed"):

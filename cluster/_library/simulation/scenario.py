@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import math
 import os
-import re
-import textwrap
+from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -24,40 +23,65 @@ from cluster._experiments.scenario import reader, writer
 from cluster._experiments.scenario.model import ClusterShape, Scenario
 from cluster._experiments.scenario.sections import FORMAT
 from cluster._library.simulation.actions import Action
+from cluster._library.simulation.saved_timeline import SHORTEST, SavedTimeline, saved_timeline
 
-_SHORTEST = 0.001
 _MOST_NAMED = 10
+"""The error names so many actions if none can be repeated. A file names all that it leaves out."""
 
 
 def scenario_text(
     name: str, spec: ClusterSpec, seed: int, actions: Sequence[Action], now: float, leader: str, folder: Path
 ) -> str:
-    """Returns the text of a scenario that repeats the actions.
+    """Returns the text of a scenario that repeats the actions. The comment at its top names those that it leaves out.
 
     `leader` led the store before the first action. Raises UsageError if a timeline can do none of the actions."""
-    kept = [action for action in actions if action.entry is not None]
-    if not kept:
-        raise UsageError("nothing was done that a scenario could repeat", remedy="inject a fault, or apply a manifest")
-    timeline = [_entry(action) for action in kept]
-    names_masters = any(re.search(r"\b(store|master)-\d", str(action.entry)) for action in kept if not action.writes)
-    if leader and names_masters and spec.engine == "raft" and spec.masters >= 3:
-        timeline.insert(0, {"moveLeader": leader, "at": "0s", "mayMiss": True})  # a new cluster may elect another
-    data = {
-        "capstan": FORMAT,
-        "name": name,
-        "title": f"From a simulated cluster: {printable(kept[-1].text)[:200]}",
-        "seed": seed,
-        **({"cluster": cluster} if (cluster := _cluster(spec)) else {}),
-        "timeline": timeline,
-        "duration": format_duration(math.ceil(now + _SHORTEST)),
-        "checks": ["faults-hit"],
-    }
-    reader.read(_dump(data), name, None, CHECKS)
+
+    def document(saved: SavedTimeline) -> dict[str, Any]:
+        timeline = list(saved.entries)
+        if leader and saved.names_masters and spec.engine == "raft" and spec.masters >= 3:
+            timeline.insert(0, {"moveLeader": leader, "at": "0s", "mayMiss": True})  # a new cluster may elect another
+        return {
+            "capstan": FORMAT,
+            "name": name,
+            "title": f"From a simulated cluster: {printable(saved.latest)[:200]}",
+            "seed": seed,
+            **({"cluster": cluster} if (cluster := _cluster(spec)) else {}),
+            "timeline": timeline,
+            "duration": format_duration(math.ceil(max(now, saved.end) + SHORTEST)),
+            "checks": ["faults-hit"],
+        }
+
+    def is_refused(some: Sequence[Action]) -> bool:
+        saved = saved_timeline(some, spec)
+        try:
+            if saved.entries:
+                reader.of_data(document(saved), name, CHECKS)
+        except UsageError:
+            return True
+        return False
+
+    # A file has limits that a running cluster has not. One entry beyond them must not cost the user all the others.
+    actions = list(actions)
+    while is_refused(actions):
+        first = bisect_left(range(len(actions)), True, key=lambda last: is_refused(actions[: last + 1]))
+        actions[first] = replace(actions[first], entry=None, ends=False)
+    saved = saved_timeline(actions, spec)
+    if not saved.entries:
+        raise _nothing_to_save(saved.left_out)
+    data = document(saved)
     if spec.added:
         data["cluster"] = _cluster(
             replace(spec, added={kind: _seen_from(folder, each) for kind, each in spec.added.items()})
         )
-    return _note(actions) + _dump(data)
+    return _note(saved.left_out) + _dump(data)
+
+
+def _nothing_to_save(left_out: Sequence[str]) -> UsageError:
+    text = "nothing was done that a scenario could repeat"
+    if left_out:
+        more = f", and {len(left_out) - _MOST_NAMED} more" if len(left_out) > _MOST_NAMED else ""
+        text += f"; it would leave out: {printable('; '.join(left_out[:_MOST_NAMED]))}{more}"
+    return UsageError(text, remedy="inject a fault, or apply a manifest")
 
 
 def _dump(data: Mapping[str, Any]) -> str:
@@ -83,19 +107,6 @@ def _cluster(spec: ClusterSpec) -> dict[str, Any]:
     return fields
 
 
-def _entry(action: Action) -> dict[str, Any]:
-    entry = {**(action.entry or {}), "at": _duration(action.since)}
-    return entry if action.ended is None else {**entry, "for": _duration(action.ended - action.since)}
-
-
-def _duration(seconds: float) -> str:
-    return f"{max(_SHORTEST, seconds):.3f}".rstrip("0").rstrip(".") + "s"
-
-
-def _note(actions: Sequence[Action]) -> str:
-    left_out = list(dict.fromkeys(each.text for each in actions if each.entry is None and not each.ends))
-    if not left_out:
-        return ""
-    more = f", and {len(left_out) - _MOST_NAMED} more" if len(left_out) > _MOST_NAMED else ""
-    sentence = f"This file leaves out: {printable('; '.join(left_out[:_MOST_NAMED]))}{more}."
-    return "".join(f"# {line}\n" for line in textwrap.wrap(sentence, 108, break_on_hyphens=False))
+def _note(left_out: Sequence[str]) -> str:
+    """Gives each action a line of its own, so that a search for its text finds it."""
+    return "".join(f"# This file leaves out: {printable(text)}.\n" for text in left_out)

@@ -103,7 +103,9 @@ class HttpOverBus:
         if not isinstance(info, ResourceInfo) or info.subresource != "eviction":
             return {}
         pod = self._server.cache.get("Pod", f"{info.namespace}/{info.name}")
-        return {} if pod is None else {"evicted": {"metadata": pod.obj["metadata"]}}
+        if pod is None:
+            return {}
+        return {"evicted": {"metadata": pod.obj["metadata"], "spec": {"nodeName": pod.obj["spec"].get("nodeName")}}}
 
     async def _send_body(self, answer: HttpAnswer, sender: Sender) -> None:
         def write(data: bytes) -> None:
