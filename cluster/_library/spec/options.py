@@ -157,7 +157,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         profile=profile,
         runtime=flags["runtime"],
         timing=timers.of_cluster(flags.get("timing", PROFILES[profile]), flags.get("timers", {}), flags["workers"]),
-        timers=flags.get("timers", {}),
+        timers=dict(flags.get("timers", {})),
         pack=flags.get("pack", 0),
         zones=zones,
         subnet=subnet,
