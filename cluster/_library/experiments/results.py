@@ -115,9 +115,10 @@ class Result:
 
     def _repr_html_(self) -> str:
         from cluster._experiments.checkers.registry import verdict_of
+        from cluster._experiments.history.own_hosts import ended_tasks
         from cluster._experiments.report import still_strip, templates
         from cluster._experiments.report.verdict import at_risk
 
         caveats, report = verdict_of(self.run, self.checks).caveats, self.folder and self.folder / "report.html"
         strip = still_strip.strip_of(self.run)
-        return templates.for_notebook("result", self, at_risk(self.risk), caveats, strip, report)
+        return templates.for_notebook("result", self, at_risk(self.risk), caveats, ended_tasks(self.run), strip, report)

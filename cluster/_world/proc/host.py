@@ -170,6 +170,7 @@ def _open_host(
         rng=Random(f"{seed}/{name}/{boot}"),
         bus=bus,
         ports=bus,
+        in_flight=bus.in_flight,
         cpu_wait=_cpu_wait,
         is_starved=network.is_starved,
         disk=disk,
