@@ -14,6 +14,7 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.lifeline import end_with_pool_owner
 from cluster._base.state_folder import FAILURES, make_output_folder
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
@@ -67,9 +68,14 @@ def failures_command(
     print(f"page: {page}")
 
 
+def _prepare_worker() -> None:
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    end_with_pool_owner()
+
+
 def _compute(settings: Settings, chosen: Sequence[Case], jobs: int) -> list[Row]:
     spawn = multiprocessing.get_context("spawn")
-    with ProcessPoolExecutor(jobs, spawn, signal.signal, (signal.SIGINT, signal.SIG_IGN)) as pool:
+    with ProcessPoolExecutor(jobs, spawn, _prepare_worker) as pool:
         try:
             rows = [pool.submit(measure, settings, case) for case in chosen]
             with progress(lambda: f"{sum(row.done() for row in rows)} of {len(rows)} rows"):

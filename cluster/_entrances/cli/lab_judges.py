@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from cluster._base.errors import UsageError
+from cluster._base.lifeline import end_with_pool_owner
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade, hidden_seeds, ungraded
 from cluster._course.labs.handins.exports import HandIn
@@ -54,7 +55,10 @@ def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int 
 
 
 def _prepare_worker(command: int, own_number: Callable[[], int], jobs: int) -> None:
-    die_with(command)
+    if can_fork_safely():
+        die_with(command)  # it forks the solutions' processes, so it should have no thread
+    else:
+        end_with_pool_owner()
     become_worker(own_number(), jobs, lambda *_: sys.exit())
 
 

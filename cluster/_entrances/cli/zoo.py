@@ -18,6 +18,7 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.libraries import install_command
+from cluster._base.lifeline import end_with_pool_owner
 from cluster._base.program import program
 from cluster._entrances.cli import output as out
 
@@ -258,7 +259,7 @@ def _in_parallel(
         for thing, given in pairs:
             yield thing, work(*given)
         return
-    with ProcessPoolExecutor(jobs) as pool:
+    with ProcessPoolExecutor(jobs, initializer=end_with_pool_owner) as pool:
         futures: dict[Future[Any], Any] = {pool.submit(work, *given): thing for thing, given in pairs}
         for future in as_completed(futures):
             yield futures[future], future.result()

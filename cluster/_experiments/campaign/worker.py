@@ -5,7 +5,8 @@
     out  ["ready"] or ["refused", text, place, remedy]; then for each seed ["done", {result}, [records]]
 
 What components print goes to standard error: standard output belongs to the campaign. It ignores Ctrl-C, for the
-campaign decides when it ends.
+campaign decides when it ends. If the campaign is killed, so is the worker, unless its job has the argument
+`ends_with_input`: such a job has faults to undo first, and sees to its own end.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ import sys
 from typing import IO, Any
 
 from cluster._base.errors import UsageError
+from cluster._base.lifeline import end_with_parent
 from cluster._base.program import called_as
 from cluster._experiments.campaign import frames
 from cluster._experiments.campaign.job import Job, Task, TaskRunner
@@ -42,6 +44,8 @@ def main() -> int:
 
 def serve(source: IO[bytes], out: IO[bytes], first: dict[str, Any]) -> None:
     called_as(first["program"])
+    if not first["arguments"].get("ends_with_input"):
+        end_with_parent()
     hand = TaskRunner(Job(first["target"], first["arguments"]), first["name"])
     frames.write(out, ["ready"])
     settled = False

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -38,6 +38,10 @@ from cluster._world.journal import JOURNAL_SPOOLING
 from cluster._world.retransmission import AWAITS_RETRANSMISSION
 from store.client.client import prefix_end
 from store.engines import engine
+
+_WATCHDOG_LIMITS, _WATCHDOG_SLACK = 10, 10.0
+"""A run waits for a silent host so many times the watchdog's limit, plus these seconds. That limit counts CPU time, of
+which a host on a busy machine gets little."""
 
 CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say", "sync")
 """Actions that the timeline carries out itself."""
@@ -382,6 +386,30 @@ async def wait_for_stalled_members(context: RunContext) -> None:
     if left > 0:
         context.log.add_timeline_event(f"waiting {left:.0f} s until TCP retransmits between the store's members")
         await asyncio.sleep(left)
+
+
+async def wait_for_blocked_hosts(context: RunContext) -> None:
+    """Waits while the process of an added host does not answer. Its watchdog takes some seconds to end a host that
+    blocks, and a run that was over before then would hold."""
+    if not context.spec.added or context.environment.name == "sim":
+        return
+    from cluster._own_hosts.watchdog import blocked_after  # few runs need this import
+
+    world = context.world
+    end = world.time() + _WATCHDOG_LIMITS * blocked_after() + _WATCHDOG_SLACK
+    while silent := _added_among((await world.call("status")).get("silent", ()), context.spec):
+        began = world.time() - context.log.now()
+        exits = JOURNAL_SPOOLING.select(await world.journal(), ("exit",))
+        if _added_among((host for time, _, host, *_ in exits if time >= began), context.spec):
+            return  # the run has its verdict
+        if world.time() > end:
+            text = f"{silent[0]} does not answer: it blocks, or is stopped in a debugger"
+            context.log.add_timeline_event(text, outcome="unknown")
+            return
+
+
+def _added_among(hosts: Iterable[str], spec: ClusterSpec) -> list[str]:
+    return [name for name in hosts if name.rpartition("-")[0] in spec.added]
 
 
 async def restore_cluster(context: RunContext) -> None:

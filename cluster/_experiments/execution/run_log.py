@@ -95,6 +95,8 @@ class RunLog:
         self.raised = "" if self.interrupted else type(error).__name__
         self.problem_kind = self.raised or "it was interrupted"
         self.problem = f"{self.raised}: {error}" if self.raised and str(error) else self.problem_kind
+        if self.interrupted and (notes := getattr(error, "__notes__", ())):
+            self.problem = f"it was interrupted while {notes[0]}"
 
     # ── phases, timeline, operations ─────────────────────────────────────────────────────────────────────────
 

@@ -11,6 +11,7 @@ import asyncio
 import gc
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
+from functools import partial
 from typing import Any
 
 from cluster._base.config import labs_in
@@ -227,6 +228,7 @@ class Runner:
     async def _settle(self) -> None:
         self.log.start_phase("settle")
         await asyncio.sleep(self.scenario.settle)
+        await cluster_setup.wait_for_blocked_hosts(self.context)
         if self.context.inspector is not None:
             from cluster._experiments.execution.inspection.recovery import finish
 
@@ -408,7 +410,12 @@ def simulate(
 ) -> Run:
     """Run a scenario in a new simulated world. An error that a component raises in a callback ends the run, which is
     then incomplete."""
-    run, load_operations, secrets = _simulate(scenario, seed, environment, on_progress)
+    work = partial(_simulate, scenario, seed, environment, on_progress)
+    if scenario.shape.add:
+        from cluster._own_hosts.watchdog import abandoning  # few runs need this import
+
+        work = partial(abandoning, work)
+    run, load_operations, secrets = work()
     if isinstance(run.records, Spool):
         gc.collect()  # operations, checks and reports can then use the memory of the world, which consists of cycles
     return secrets.in_run(_with_own_checks(replace(run, operations=load_operations()), scenario))
@@ -441,6 +448,10 @@ def run_to_end(world: SimWorld, runner: Runner) -> None:
     except UsageError:
         raise
     except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
+        if isinstance(error, KeyboardInterrupt) and runner.scenario.shape.add:
+            from cluster._own_hosts.watchdog import note_place
+
+            note_place(error)
         runner.log.fail_by(error, overrule=True)
     finally:
         runner.workloads.close_generators()

@@ -12,7 +12,7 @@ import sys
 import warnings
 from asyncio import _enter_task, _leave_task, events
 from collections import deque
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
 from contextvars import Context, copy_context
 from heapq import heapify, heappop, heappush
@@ -70,6 +70,10 @@ def _no_network(message: Any) -> None:
     raise RuntimeError(f"there is no network for {message!r}")
 
 
+def _stop_none(names: Collection[str]) -> bool:
+    return False
+
+
 def _true_time(owner: Owner, local: float) -> float:
     """The true time at which the owner's clock reaches `local`."""
     when = (local - owner.offset) / owner.rate
@@ -117,6 +121,8 @@ class SimLoop(asyncio.AbstractEventLoop):
         """The order of the last item that went into the heap."""
         self.carry: Callable[[Any], None] = _no_network
         """Takes every message that was posted, at its time."""
+        self.stop_spinning: Callable[[Collection[str]], bool] = _stop_none
+        """Gets the names of the hosts that keep time from passing. If it has stopped any, there is no Livelock."""
         self.drifting = False
         """Whether any owner's clock has ever drifted."""
         self.serial = 0
@@ -280,7 +286,8 @@ class SimLoop(asyncio.AbstractEventLoop):
                     handle = popleft()
                     left -= 1
                     if not left:
-                        raise Livelock(f"{LIVELOCK} callbacks at {self.now:.6f} s, the last {handle.callback!r}")
+                        self._end_livelock(handle)
+                        left = LIVELOCK
                 elif heap:
                     when, tie, timed = pop(heap)
                     if when > now:
@@ -317,6 +324,13 @@ class SimLoop(asyncio.AbstractEventLoop):
                 raise
             except BaseException as error:
                 self.fail(error)
+
+    def _end_livelock(self, last: SimHandle) -> None:
+        """Raises Livelock unless its cause can be stopped. After so many callbacks, only those that spin are ready."""
+        names = {last.owner.name} if last.owner is not None else set()
+        names.update(handle.owner.name for handle in self.ready if handle.owner is not None)
+        if not self.stop_spinning(names):
+            raise Livelock(f"{LIVELOCK} callbacks at {self.now:.6f} s, the last {last.callback!r}")
 
     def free(self, killed: list[list[SimTask]]) -> None:
         """Free the memory of dead owners' tasks in the middle of a run, and empty `killed`. Their `finally` blocks run,
