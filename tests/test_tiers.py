@@ -126,10 +126,14 @@ def test_the_soak_goes_on_with_what_has_not_passed(project):
 
 
 def test_every_requirement_has_a_pin_that_meets_it():
-    pins = re.findall(r"(?m)^([\w-]+)==(\S+)", (ROOT / "tests/constraints.txt").read_text())
+    pins = list(map(Requirement, re.findall(r"(?m)^\w.*", (ROOT / "tests/constraints.txt").read_text())))
     declared = clone_project()
     lines = sum(declared["optional-dependencies"].values(), [*declared["dependencies"], *BUILD_TOOLS])
     for requirement in map(Requirement, lines):
         if requirement.name != "capstan":
-            versions = [version for name, version in pins if name == canonicalize_name(requirement.name)]
+            named = [pin for pin in pins if pin.name == canonicalize_name(requirement.name)]
+            if "darwin" in str(requirement.marker):  # a bound for Macs says nothing of the pins for other systems
+                intel_mac = {"sys_platform": "darwin", "platform_machine": "x86_64"}
+                named = [pin for pin in named if not pin.marker or pin.marker.evaluate(intel_mac)]
+            versions = [str(pin.specifier).removeprefix("==") for pin in named]
             assert list(requirement.specifier.filter(versions)) == versions != [], f"{requirement}: make constraints"

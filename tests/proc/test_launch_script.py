@@ -27,6 +27,7 @@ import pathlib, sys, time
 packages, folder = pathlib.Path(__file__).parent, pathlib.Path(sys.prefix)
 with open(folder / "calls", "a") as calls:
     print(sys.argv[-1], file=calls)
+assert "--prefer-binary" in sys.argv, "a Mac would have to compile the newest releases"
 while (folder / "hold").exists():
     time.sleep(0.01)
 if not (folder / "elsewhere").exists():
@@ -267,7 +268,9 @@ def test_the_second_of_two_first_starts_waits_for_the_first(machine):
 def test_the_requirements_are_read_as_pip_reads_them(platform, version, tmp_path, monkeypatch):
     lines, expected = clone_project()["dependencies"], []
     for requirement in map(Requirement, lines):
-        (tmp_path / f"{requirement.name.replace('-', '_')}-{version}.dist-info").mkdir()
+        (tmp_path / f"{requirement.name.replace('-', '_')}-{version}.dist-info").mkdir(exist_ok=True)
+        if str(requirement.specifier).startswith("<"):
+            continue  # such a bound is for installers, and a user may have compiled a later release
         applies = not requirement.marker or requirement.marker.evaluate({"sys_platform": platform})
         if applies and version not in requirement.specifier:
             expected.append(f"{requirement.name}{requirement.specifier}")

@@ -19,6 +19,9 @@ from cluster._base.libraries import BUILD_TOOLS, RAFTOS, ROOT
 
 _SOURCE = ("launch.py", "bench", "capstan", "cluster", "nodes", "store")
 _AGAIN = "run the command again"
+_PIP_OPTIONS = ("--disable-pip-version-check", "--no-input", "--no-user", "--no-compile", "--prefer-binary")
+"""A library's newest release may have no wheel for this machine. With the last option pip takes an older one that has,
+and needs no compiler."""
 
 
 class InstallError(Exception):
@@ -126,7 +129,7 @@ class Environment:
         if not self._package_records("pip") and not self._run(log, "ensurepip", "--default-pip"):
             raise self._failure(_lacks_venv(os.path.realpath(self.python)))
         project = ("--no-build-isolation", "--editable", f".[{extra}]" if extra else ".")
-        pip = ("pip", "install", "--disable-pip-version-check", "--no-input", "--no-user", "--no-compile", *pip_options)
+        pip = ("pip", "install", *_PIP_OPTIONS, *pip_options)
         for arguments in (BUILD_TOOLS, project, RAFTOS):
             if not self._run(log, *pip, *arguments):
                 remedy = f"check that it reaches PyPI or your mirror, and {_AGAIN}"

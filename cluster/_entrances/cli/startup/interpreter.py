@@ -78,6 +78,8 @@ def unmet(requirements: Iterable[str]) -> list[str]:
     installed, missing = _installed_versions(), []
     for line in requirements:
         requirement, _, condition = line.partition(";")
+        if ">=" not in requirement:
+            continue  # an upper bound only leads the installer to a wheel, and a newer version works too
         if condition and not _holds(condition):
             continue
         name, least = requirement.split(">=")
