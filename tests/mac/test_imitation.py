@@ -34,7 +34,8 @@ for expression in {list(REFUSED)}:
     except Exception as error:
         print(type(error).__name__)
 """
-    done = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=imitating(), capture_output=True)
+    environment = imitating(traits=())  # as with Python 3.11, which has no waitid there
+    done = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=environment, capture_output=True)
     assert done.stdout.decode().split() == list(REFUSED.values()), done.stderr
 
 

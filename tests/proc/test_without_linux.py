@@ -1,4 +1,7 @@
-"""In the imitation of macOS (tests/mac), a cluster of real processes works, and what needs Linux gets one sentence."""
+"""In the imitation of macOS, a cluster of real processes works, and what needs Linux gets one sentence.
+
+All traits of tests/mac/site/mac_traits.py are on at once.
+"""
 
 import json
 import os
@@ -9,6 +12,7 @@ import subprocess
 import sys
 import urllib.request
 from contextlib import contextmanager
+from pathlib import Path
 
 import psutil
 import pytest
@@ -16,6 +20,7 @@ import pytest
 from cluster._world.proc.supervisor.os_process import is_alive
 from tests.lanes import ROOT
 from tests.mac import imitating
+from tests.mac.site.mac_traits import leave_finders_files
 from tests.proc.harness import PATIENCE, SMALL, until
 from tests.proc.test_getting_started import paste_with_kubectl, type_without_kubectl
 from tests.proc.test_readme import type_experiments
@@ -104,6 +109,19 @@ def test_a_cluster_listens_on_localhost_only_and_is_found_without_its_folder(tmp
         assert row["state"] == "deleted"
         attempt(folder, "down", "--wipe")
         assert not any(is_alive(p.pid) for p in processes)
+
+
+def test_a_paused_host_resumes_and_finders_files_harm_no_restart(tmp_path):
+    home = tmp_path / ".capstan/dev"
+    with cluster_in(tmp_path):
+        for line in ("create namespace kept", "pause kubelet-0", "resume kubelet-0", "down"):
+            capstan(tmp_path, *line.split())
+        for folder in [home, *filter(Path.is_dir, home.rglob("*"))]:
+            leave_finders_files(folder)
+        assert (home / "data/store-0/wal/.DS_Store").exists()
+        capstan(tmp_path, "up")
+        assert "kept" in capstan(tmp_path, "get", "namespaces")
+        assert "no problems found" in capstan(tmp_path, "doctor")
 
 
 @pytest.mark.soak

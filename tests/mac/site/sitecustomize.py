@@ -1,11 +1,12 @@
 """Makes this Python look like one on macOS. The kernel stays Linux, so kqueue and Apple's libraries are not imitated.
 
-- `sys.platform` is "darwin", and the names in lacking.txt are gone. The C library offers nothing.
+- `sys.platform` is "darwin", and the names in lacking.txt are gone. The C library offers only two of Apple's calls.
 - There is no /proc, /sys or /dev/shm, except for psutil, which has other means on a Mac.
 - The only address is 127.0.0.1. ZeroMQ binds outside of Python, so a test has to look at its sockets.
 - A unix socket has a path of at most 103 bytes, no abstract name, and a small buffer.
 - A shell allows 256 open files, and a process may ask for 10,240.
 - A fork without exec fails, where a Mac might crash some time later.
+- Calls that both systems have behave as mac_traits.py says.
 """
 
 import _socket
@@ -14,7 +15,7 @@ import os
 import posix
 import sys
 from functools import wraps
-from importlib.machinery import BuiltinImporter, PathFinder
+from importlib.machinery import BuiltinImporter, PathFinder, SourceFileLoader
 from types import ModuleType
 
 ABSENT = ("/proc/", "/sys/", "/dev/shm/")
@@ -23,24 +24,28 @@ SOCKET_PATH, SOCKET_BUFFER = 103, 8192
 F_FULLFSYNC, SOL_LOCAL, LOCAL_PEERPID = 51, 0, 2
 STARTED = "CAPSTAN_IMITATED_MAC"
 KEEPIDLE, PEERCRED = _socket.TCP_KEEPIDLE, _socket.SO_PEERCRED
-with open(os.path.join(os.path.dirname(__file__), "lacking.txt")) as file:
+HERE = os.path.dirname(__file__)
+with open(os.path.join(HERE, "lacking.txt")) as file:
     LACKING = {module: names for module, *names in map(str.split, file)}
+traits = ModuleType("mac_traits")  # loaded by its path, so that another sitecustomize can run this file
+SourceFileLoader(traits.__name__, os.path.join(HERE, "mac_traits.py")).exec_module(traits)
+TRAITS = traits.chosen()
 
 
 def fail(number, *path):
     raise OSError(number, os.strerror(number), *path)
 
 
-def is_in_psutil():
+def may_read_proc():
     frame = sys._getframe()
-    while frame is not None and not frame.f_globals.get("__name__", "").startswith("psutil"):
+    while frame is not None and not frame.f_globals.get("__name__", "").startswith(("psutil", "mac_traits")):
         frame = frame.f_back
     return frame is not None
 
 
 def check_path(path=None, *_):
     if isinstance(path, str | bytes | os.PathLike) and f"{os.fsdecode(path)}/".startswith(ABSENT):
-        if not is_in_psutil():
+        if not may_read_proc():
             fail(errno.ENOENT, path)
 
 
@@ -128,6 +133,8 @@ def adapt_ctypes(module):
 
     def __getitem__(self, name):
         if self is not module.pythonapi and (self._name is None or self._name.startswith("libc.")):
+            if name in traits.SYSTEM_LIBRARY:
+                return traits.SYSTEM_LIBRARY[name]
             raise AttributeError(f"dlsym(RTLD_DEFAULT, {name}): symbol not found")
         return look_up(self, name)
 
@@ -146,6 +153,7 @@ def adapt_psutil(module):
 
 
 ADAPTERS = {name.removeprefix("adapt_"): value for name, value in dict(vars()).items() if name.startswith("adapt_")}
+ADAPTED = {*LACKING, *ADAPTERS, *(name for trait in TRAITS for name in trait)}
 
 
 def adapt(module):
@@ -153,6 +161,9 @@ def adapt(module):
         vars(module).pop(name, None)
     if module.__name__ in ADAPTERS:
         ADAPTERS[module.__name__](module)
+    for trait in TRAITS:
+        if module.__name__ in trait:
+            trait[module.__name__](module)
 
 
 class AdaptingLoader:
@@ -179,7 +190,7 @@ class AdaptingLoader:
 class AdaptingFinder:
     @staticmethod
     def find_spec(name, path=None, target=None):
-        if name not in LACKING and name not in ADAPTERS:
+        if name not in ADAPTED:
             return None
         if spec := BuiltinImporter.find_spec(name) or PathFinder.find_spec(name):
             spec.loader = AdaptingLoader(spec.loader)
@@ -196,7 +207,7 @@ def begin():
     sys.meta_path.insert(0, AdaptingFinder)
     for name in LACKING["os"]:
         vars(posix).pop(name, None)
-    for name in sys.modules.keys() & {*LACKING, *ADAPTERS}:
+    for name in sys.modules.keys() & ADAPTED:
         adapt(sys.modules[name])
     if STARTED not in os.environ:  # a child inherits the limit that its parent has raised
         import resource

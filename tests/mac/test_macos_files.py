@@ -1,0 +1,47 @@
+"""What Capstan reads in a folder is the same before and after macOS has left its files there."""
+
+import pytest
+
+from cluster._containers.images.leftovers import leftovers
+from cluster._containers.images.registry import Registry
+from cluster._experiments.campaign.driver import check_new_folder
+from cluster._experiments.scenario.parse_context import manifests_in
+from cluster._kubernetes.pki.certificate_store import CertificateStore
+from cluster._library.objects import manifests
+from cluster._survive.sources.folders import contents_of
+from cluster._world.proc.disk.paths import DiskPaths
+from cluster._world.proc.journal import journal_files
+from cluster._world.proc.reason_files import hosts_in
+from tests.mac.site.mac_traits import leave_finders_files
+
+MANIFEST = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"
+READERS = {
+    "a host's disk": ("wal/0001", lambda folder: DiskPaths(folder).names("")),
+    "journals": ("store-0.1", journal_files),
+    "records of decisions": ("store-0", hosts_in),
+    "certificates": ("ca.crt", lambda folder: CertificateStore(folder).names()),
+    "images": ("tags/app:1", lambda folder: Registry(folder).references()),
+    "leftovers of images": ("downloads/part", leftovers),
+    "apply": ("a.yaml", lambda folder: manifests.load([str(folder)])),
+    "a scenario's manifests": ("a.yaml", manifests_in),
+    "survive": ("shop/a.yaml", contents_of),
+}
+"""For each reader, a file that it finds, and how it is called."""
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_a_reader_ignores_them(reader, tmp_path):
+    name, read = READERS[reader]
+    file = tmp_path / name
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(MANIFEST)
+    before = read(tmp_path)
+    for folder in {tmp_path, file.parent}:
+        leave_finders_files(folder)
+    assert before
+    assert read(tmp_path) == before
+
+
+def test_a_folder_that_has_only_them_is_empty(tmp_path):
+    leave_finders_files(tmp_path)
+    check_new_folder(str(tmp_path))
