@@ -61,7 +61,7 @@ async def _examine_simulated(layout: Layout) -> list[Finding]:
     found = list(check_keys(layout.root, load_spec(layout.root)))
     try:
         await _examine_running(layout.root, found, ())
-    except UsageError as error:  # a host blocks, or another command has set the time back
+    except UsageError as error:  # another command has set the time back
         found.append(Finding.of("processes", error))
     return sorted(found, key=lambda finding: finding.level)
 

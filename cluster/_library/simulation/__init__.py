@@ -13,13 +13,21 @@ an experiment gives the same result at any speed. A stopped cluster moves only w
     launch.py       starts and ends its process
     input_log.py    the log of inputs
     commands.py     finds the users' commands in that log, and where going back cuts it
-    progress.py     what the process is busy with while it answers no request
+    progress.py     how far a repetition is, and how to interrupt it
     server          that process
     client          what a program that uses the cluster holds
     control.py      stops the time, steps, and goes back: for the command, the page and Python
     actions.py      what its users have done
-    scenario.py     writes that as a scenario
     noting.py       adds the library's faults and changes to those actions
     writes.py       describes a user's write as such an action
     outcomes.py     compares where two sequences of inputs have led
+
+These write the actions as a scenario:
+
+    scenario.py         writes its text
+    saved_timeline.py   orders the actions into its entries, and lists what is left out
+    saved_objects.py    follows the objects that those entries write
+    saved_machines.py   follows the workers and members that they add and remove
+    entries.py          describes a step that was carried out as an entry that does the same
+    pod_targets.py      names pods so that a new cluster finds their counterparts
 """

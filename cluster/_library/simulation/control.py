@@ -310,8 +310,6 @@ class TimeControl:
             except UsageError:
                 if progress.repetition_in(self._where) is None or not self._world.layout.is_up():
                     raise
-                if progress.block_in(self._where):
-                    raise
 
     def _keep(self, left: Outcome, state: TimeState) -> TimeState:
         """The cluster has gone back by now, so a failure here is only a warning."""

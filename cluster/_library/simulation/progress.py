@@ -1,7 +1,8 @@
-"""Tells other processes what a simulated cluster is busy with while it answers no request.
+"""Lets other processes see how far a repetition is, and interrupt it, since it answers no request.
 
-The file `progress` has a slot of a fixed size for each subject. It is made when the cluster starts and then only
-overwritten in place, so it works on a full disk. Each slot has one writer, and holds JSON or nothing but spaces.
+The file `progress` has two slots of a fixed size: one for the progress, and one for the wish to interrupt. Each holds
+JSON or nothing but spaces. The file is made when the cluster starts and then only overwritten in place, so it works on
+a full disk.
 """
 
 from __future__ import annotations
@@ -18,13 +19,13 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command
 from cluster._library.simulation.files import PROGRESS, seconds_text
-from cluster._world.proc.supervisor.control_protocol import error_body, error_from
+from cluster._world.proc.layout import Layout
 
 PATIENCE = 2.0
 """Real seconds for which a command waits for a repetition before it mentions it. Most are over sooner."""
 LOOK_EVERY = 0.1
-_SLOT_BYTES = 4096
-_REPETITION, _INTERRUPT, _BLOCK = range(3)
+_SLOT_BYTES = 256
+_REPETITION, _INTERRUPT = range(2)
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +43,7 @@ class Repetition:
 
 
 def create(where: Path) -> None:
-    (where / PROGRESS).write_bytes(b" " * 3 * _SLOT_BYTES)
+    (where / PROGRESS).write_bytes(b" " * 2 * _SLOT_BYTES)
 
 
 def _write(where: Path, slot: int, value: Any) -> None:
@@ -58,9 +59,6 @@ def _read(where: Path, slot: int) -> Any:
             return json.loads(os.pread(file.fileno(), _SLOT_BYTES, slot * _SLOT_BYTES))
     except (OSError, ValueError):
         return None
-
-
-# ── a repetition ─────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def begin_repetition(where: Path, until: float) -> None:
@@ -89,8 +87,6 @@ def is_interrupted(where: Path) -> bool:
 
 async def long_repetition(where: Path) -> Repetition | None:
     """Waits a moment for the end of a repetition, and returns how far it is if it still goes on."""
-    from cluster._world.proc.layout import Layout
-
     end = time.monotonic() + PATIENCE
     while (repetition := repetition_in(where)) is not None and Layout.of(where).is_up():  # it may have been killed
         if time.monotonic() >= end:
@@ -107,16 +103,3 @@ async def refuse_long_repetition(where: Path) -> None:
     """Raises UsageError with the progress, for a command that is to say how the cluster is instead of waiting."""
     if repetition := await long_repetition(where):
         raise UsageError(str(repetition), place=where.name, remedy=repetition_remedy(where), status=1)
-
-
-# ── a host that blocks ───────────────────────────────────────────────────────────────────────────────────────
-
-
-def report_block(where: Path, error: UsageError | None) -> None:
-    """Says why the simulator's thread does not go on, or with None that it does again. Any thread may call it."""
-    _write(where, _BLOCK, error and error_body(error))
-
-
-def block_in(where: Path) -> UsageError | None:
-    body = _read(where, _BLOCK)
-    return None if body is None else error_from(body)

@@ -29,8 +29,6 @@ from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Messa
 
 _PING = 0
 """No other request has this number."""
-_LOOK_EVERY = 0.5
-"""Real seconds between two looks at what the cluster is busy with."""
 
 
 @dataclass(slots=True)
@@ -89,7 +87,6 @@ class Link:
         self._unwrap: Callable[[], None] = lambda: None
         self.ended: asyncio.Future[None] = self._loop.create_future()
         """Is done when the connection has ended."""
-        self._block: UsageError | None = None
         self._watch: asyncio.TimerHandle | None = None
 
     async def open(self) -> Mapping[str, Any]:
@@ -100,7 +97,7 @@ class Link:
                     await server.connect(self.protocol)
                 else:
                     await self._loop.create_unix_connection(lambda: self.protocol, str(self._layout.control))
-                    self._look_later(time.monotonic())
+                    self._mention_repetition_later()
         except (FileNotFoundError, ConnectionRefusedError):
             raise self.why_lost() from None
         self._unwrap = clock.wrap(self._loop)
@@ -118,28 +115,19 @@ class Link:
     def is_lost(self) -> bool:
         return self._lost_at is not None
 
-    def _look_later(self, silent_since: float) -> None:
+    def _mention_repetition_later(self) -> None:
         with clock.on_clock(None):
-            self._watch = self._loop.call_later(_LOOK_EVERY, self._look, silent_since, context=Context())
+            self._watch = self._loop.call_later(progress.PATIENCE, self._mention_repetition, context=Context())
 
-    def _look(self, silent_since: float) -> None:
-        """Keeps the program from waiting without a word while the cluster answers nothing."""
-        if self.is_lost:
+    def _mention_repetition(self) -> None:
+        """Keeps a program from waiting for its first answer without a word."""
+        if self._turns:
             return
-        if error := progress.block_in(self._layout.root):
-            self._block = error
-            self.protocol.close()
-            self._lost()
-            return
-        is_due = not self._turns and time.monotonic() >= silent_since + progress.PATIENCE
-        if is_due and (repetition := progress.repetition_in(self._layout.root)):
+        if repetition := progress.repetition_in(self._layout.root):
             notice(f"note: {repetition}")
-            silent_since = time.monotonic()
-        self._look_later(silent_since)
+        self._mention_repetition_later()
 
     def why_lost(self) -> UsageError:
-        if self._block is not None:
-            return self._block
         text = "the cluster has ended, or its time was set back"
         return UsageError(text, place=str(self._layout.root), remedy="if it is still up, try again", status=1)
 

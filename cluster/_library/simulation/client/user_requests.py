@@ -88,7 +88,7 @@ class UserRequests:
         """Notes the writes of a call that ends without knowing whether they were carried out."""
         for id in [id for id, sent in self._writes.items() if sent.call is call]:
             sent = self._writes.pop(id)
-            self._note(sent, {"since": sent.since, "text": f"{sent} (no answer)", "writes": True})
+            self._note(sent, {"since": sent.since, "text": f"{sent} (outcome unknown)", "writes": True})
 
     def _note(self, sent: _Sent, action: Mapping[str, Any]) -> None:
         """An answer arrives outside of its call's tasks, so the command is named here."""

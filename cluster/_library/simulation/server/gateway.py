@@ -231,7 +231,7 @@ def _action(
     if http.method not in _VERBS or http.query.get("dryRun"):
         return None
     if answer is None or answer.status in _IN_DOUBT:
-        return {"since": since, "text": f"{_VERBS[http.method]} {http.path} (no answer)", "writes": True}
+        return {"since": since, "text": f"{_VERBS[http.method]} {http.path} (outcome unknown)", "writes": True}
     if "resource" not in head or answer.status >= 300:
         return None
     return writes.action_of(_write(http, head, answer), since, since)
