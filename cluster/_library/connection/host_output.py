@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
 from cluster._base.added_hosts import PRINTED, TASK_ENDED, TRACEBACK
 from cluster._library.notices import notice
 from cluster._world.journal import Record
 from cluster._world.journal_text import describe
+
+if TYPE_CHECKING:
+    from cluster._base.config import ClusterSpec
+    from cluster._world.sim import SimWorld
 
 MOST_LINES = 200
 """Printed lines that are shown for one call. A notebook stores all that a cell has shown."""
@@ -15,12 +22,13 @@ class HostOutput:
     """Collects notes in the simulator's thread. The caller's thread shows them, so that they stand below its cell."""
 
     def __init__(self) -> None:
+        self.mask: Callable[[str], str] = str
         self._lines: list[str] = []
         self._printed = 0
         self._tracebacks: set[str] = set()
         self._ended_tasks: set[tuple[str, str]] = set()
 
-    def take(self, note: Record) -> None:
+    def __call__(self, note: Record) -> None:
         time, _, host, _, event, data = note
         if text := self._text(host, event, data):
             self._lines.append(f"{time:.3f} s  {host}  {text}")
@@ -47,4 +55,14 @@ class HostOutput:
         self._printed = 0
         self._tracebacks.clear()
         if lines:
-            notice("\n".join(lines))
+            notice(self.mask("\n".join(lines)))
+
+
+def mask_secrets(world: SimWorld, spec: ClusterSpec) -> None:
+    """Keeps the passwords among the arguments of added hosts out of what is shown of this world."""
+    if spec.added and isinstance(output := world.network.on_note, HostOutput):
+        from cluster._experiments.history.secret_values import Secrets  # few clusters need this import
+
+        secrets = Secrets()
+        secrets.add_records(spec)
+        output.mask = secrets.in_text

@@ -100,7 +100,7 @@ class VirtualLoop:
                 _close(owner)
         self.world = _WORLDS[weakref.ref(self)] = SimWorld(seed, tolerate_exits=True)
         self._output = HostOutput()
-        self.world.network.on_note = self._output.take
+        self.world.network.on_note = self._output
         self._thread = ExpendableThread()
 
     @property
