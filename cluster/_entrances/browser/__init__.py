@@ -5,6 +5,7 @@ page            answers the page's requests, and starts the cluster anew for `up
 player          one run of the cluster from its seed, with the inputs that it has had
 moments         what a link holds, and its limits
 prompt          runs a typed command on the event loop that the cluster shares
+blocked_hosts   names the host and the line of the user's code that does not return
 lessons         the three shipped scenarios that stop and ask
 worker_loop     an event loop that hands control back to the browser whenever it is idle
 pyodide         the files that run in Pyodide before, or in place of, Capstan's libraries

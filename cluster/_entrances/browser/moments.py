@@ -11,7 +11,7 @@ import re
 import zlib
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from cluster._base.config import parse
@@ -57,6 +57,13 @@ class Moment:
 
     def all_files(self) -> list[tuple[str, str]]:
         return [*self.files.items(), *((each.name, each.text) for each in self.inputs if each.kind == FILE)]
+
+    def with_files(self, files: Mapping[str, str]) -> Moment:
+        """Returns this moment with those files saved at its end, so that going back loses none of the user's text."""
+        own = dict(self.all_files())
+        changed = {name: text for name, text in files.items() if own.get(name) != text}
+        saved = (Input(self.time, FILE, name, text, is_stopped=True) for name, text in changed.items())
+        return replace(self, inputs=(*self.inputs, *saved))
 
     def code(self) -> list[tuple[str, str]]:
         """Returns a title and the text of each version of a Python file."""

@@ -1,7 +1,7 @@
 """Stands where the live page's server would: it answers requests, and sends the state whenever that has changed.
 
-Besides those of `ui/operations.py`, it has the operations `open`, `lesson`, `type`, `interrupt`, `file` and `link`.
-Going back starts a new `Player`, which repeats the inputs from the seed.
+Besides those of `ui/operations.py`, it has the operations `open`, `recover`, `lesson`, `type`, `interrupt`, `file` and
+`link`. Going back starts a new `Player`, which repeats the inputs from the seed.
 """
 
 from __future__ import annotations
@@ -9,10 +9,11 @@ from __future__ import annotations
 import asyncio
 import gc
 import math
+import sys
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextvars import Context
-from dataclasses import asdict, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +39,19 @@ _TRANSCRIPT = 40_000
 _PROGRESS = 0.2
 
 
+@dataclass(frozen=True, slots=True)
+class _Other:
+    """The outcome that was left behind. It has parted from the present one at the time `since`, and at that `position`
+    in the simulation's log."""
+
+    since: float
+    position: int
+    end: Moment
+
+    def facts(self) -> Message:
+        return {"since": self.since, "position": self.position, "end": self.end.time, "digest": self.end.digest}
+
+
 class Page:
     """Make it on a `WorkerLoop`, whose `is_idle` it gets, and in a folder of its own."""
 
@@ -48,14 +62,14 @@ class Page:
         self._player: Player | None = None
         self._starting = asyncio.Lock()
         self._started = 0.0
-        self._other: tuple[float, Moment] | None = None
-        """The time at which the outcome that was left behind has parted from the present one, and its end."""
+        self._other: _Other | None = None
         self._transcript = ""
         self._warning = ""
         self._is_stepping = False
         self._tasks: set[asyncio.Task[Any]] = set()
         self._own: Mapping[str, Callable[[Body], Awaitable[Any]]] = {
             "open": self._open,
+            "recover": self._recover,
             "lesson": self._begin_lesson,
             "type": self._type,
             "interrupt": lambda body: self.player.submit(Input(0.0, INTERRUPT)),
@@ -100,7 +114,7 @@ class Page:
         own |= {"transcript": self._transcript, "warning": self._warning}
         if (player := self._player) is None:
             return {key: encode(value) for key, value in own.items()}
-        own |= {"files": player.files, "busy": player.runs_command}
+        own |= {"files": player.files, "busy": player.runs_command, "mistakes": player.mistakes()}
         if player.repeats_until is not None:
             own["repeating"] = {"now": player.now, "until": player.repeats_until}
         if (lesson := player.lesson) is not None:
@@ -163,6 +177,14 @@ class Page:
         self._changed.set()
         return {}
 
+    async def _recover(self, body: Body) -> None:
+        """Opens a new cluster with the transcript (`text`) and the files (`entry`) of a worker that was given up."""
+        for name in body.entry:
+            moments.check_file_name(name)
+        self._write(body.text)
+        await self._start_anew(Moment(files=body.entry))
+        self.player.run(1.0)
+
     async def _begin_lesson(self, body: Body) -> None:
         await self._start_anew(Moment(lessons.options_of(body.id), self._files()))
         self._spawn(self._teach(body.id))
@@ -190,11 +212,11 @@ class Page:
         if words[:1] == ["down"]:
             self._write("This page always has a cluster. `up` replaces it by a new one.\n")
             return 0
-        if words[:1] == ["up"] and not {"-h", "--help"} & {*words}:
-            await self._start_anew(Moment(tuple(words[1:]), self._files()))
-            self.player.run(1.0)
-            self._write(f"cluster {NAME!r} is up: simulated with seed {self.player.seed}\n")
+        if words == ["version"]:  # the command would compute it from source files, which the site does not have
+            self._write(f"capstan {self._release}, Python {sys.version.split()[0]}, in a browser\n")
             return 0
+        if words[:1] == ["up"] and not {"-h", "--help"} & {*words}:
+            return await self._up(words[1:])
         if self._is_stepping and words[:2] != ["time", "stop"]:
             raise UsageError("`time step` still runs", remedy="wait for it, or type `time stop`")
         if words == ["time", "back"]:
@@ -207,6 +229,18 @@ class Page:
             raise UsageError("another command still runs", remedy="wait for it, or press Interrupt")
         status = await self.player.submit(Input(0.0, COMMAND, text=line))
         return 130 if status is None else int(status)
+
+    async def _up(self, options: list[str]) -> int:
+        await self._start_anew(Moment(tuple(options), self._files()))
+        player = self.player
+        player.run(1.0)
+        if player.boot_error is None:
+            self._write(f"cluster {NAME!r} is up: simulated with seed {player.seed}\n")
+            return 0
+        # The boot's own error sends its reader to `doctor`, which a browser lacks.
+        for problem in player.mistakes() or [str(player.boot_error)]:
+            self._write(f"error: {problem}\n")
+        return player.boot_error.status
 
     async def _step(self, words: list[str]) -> int:
         self._is_stepping = True
@@ -261,22 +295,23 @@ class Page:
             self._changed.set()
 
     def _facts(self) -> Message:
-        other = self._other and {"since": self._other[0], "end": self._other[1].time, "digest": self._other[1].digest}
+        other = self._other and self._other.facts()
         return {"seed": self.player.seed, "started": self._started, "other": other, "checkpoint": None}
 
     def _go_back(self, request: Message) -> None:
         player, present = self.player, self.player.present()
         if request["op"] == "back":
             since = max(float(request["to"]), player.began)
-            kept = tuple(each for each in present.inputs if each.time < since or each.kind == LESSON)
+            position = int(request["position"])
+            kept = player.inputs_before(since, position, undoes=request["undoes"])
             target = replace(present, inputs=kept, time=since)
         elif self._other is None:
             raise UsageError("there is nothing to redo", remedy="it follows `time back`", status=1)
         else:
-            since, target = self._other
-        self._other = since, present
+            since, position, target = self._other.since, self._other.position, self._other.end
+        self._other = _Other(since, position, present)
         self._is_open.clear()
-        self._spawn(self._repeat(target, player.pace.speed))
+        self._spawn(self._repeat(target.with_files(player.files), player.pace.speed))
 
     async def _repeat(self, moment: Moment, speed: float) -> None:
         async with self._starting:

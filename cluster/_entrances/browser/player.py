@@ -9,17 +9,21 @@ from __future__ import annotations
 import asyncio
 import itertools
 import time
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from contextvars import Context
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
 
 from cluster._base import chance
+from cluster._base.added_hosts import TASK_ENDED
 from cluster._base.config import ClusterSpec, parse
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.name_ranges import listed
 from cluster._entrances.browser import lessons, prompt
 from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, LESSON, Input, Moment
 from cluster._entrances.ui.operations import Body, Operations
@@ -27,14 +31,18 @@ from cluster._library.connection.session import Session, save_spec
 from cluster._library.lifecycle.boot import start_simulated_hosts
 from cluster._library.simulation.files import OTHER_OUTCOME
 from cluster._library.simulation.launch import mark_folder
+from cluster._library.simulation.server import status
 from cluster._library.simulation.server.in_process import SEATS, InProcessServer, LoopPace
 from cluster._library.spec import options
+from cluster._world.journal import Record
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.control_protocol import Message
 
 NAME = "dev"
 MOST_HOSTS = 60
+_ENGINES = ("raft", "eventual")
+"""The others are programs or packages that the site does not have."""
 _SUBNET = 77
 _SEATS_EACH = 100
 _LOG_NOTES = 0.02
@@ -76,7 +84,10 @@ def plan(moment: Moment, where: Path) -> tuple[ClusterSpec, int]:
             raise UsageError(f"a browser takes {MOST_HOSTS} hosts of a kind", place="--add")
     if 2 * given.get("workers", 0) > MOST_HOSTS:
         raise UsageError(f"a browser takes {MOST_HOSTS // 2} workers", place="--workers")
-    return options.standing_simulated_spec(where, given | {"subnet": _SUBNET}), given.get("seed", 0)
+    spec = options.standing_simulated_spec(where, given | {"subnet": _SUBNET})
+    if spec.engine not in _ENGINES:
+        raise UsageError(f"a browser cannot run {spec.engine}", place="--store", remedy=" or ".join(_ENGINES))
+    return spec, given.get("seed", 0)
 
 
 class Player:
@@ -91,6 +102,12 @@ class Player:
         self.began = 0.0
         """The time at which the cluster was up."""
         self.repeats_until: float | None = moment.time
+        self.boot_error: UsageError | None = None
+        """Why the cluster has not come up whole. It runs all the same, so that its user can look at it."""
+        self._positions: list[int] = []
+        """How many inputs the simulation had when each of `inputs` began."""
+        self._ended_tasks: dict[str, tuple[str, set[str]]] = {}
+        """The first error and the hosts, by the line at which tasks of the user's have ended without their host."""
         self._moment = moment
         self._hooks = hooks
         self._tasks: dict[asyncio.Task[Any], str] = {}
@@ -110,6 +127,16 @@ class Player:
         save_spec(root, self._spec)
         self.pace, hooks = LoopPace(self._hooks.is_idle), self._hooks
         self.server = Context().run(InProcessServer, self.layout, settings, self.pace, hooks.facts, hooks.go_back)
+        network = self.server.simulation.world.network
+        network.on_note = partial(self._take_note, network.on_note)
+
+    def _take_note(self, pass_on: Callable[[Record], None] | None, note: Record) -> None:
+        _, _, host, _, event, data = note
+        if event == TASK_ENDED:
+            _, hosts = self._ended_tasks.setdefault(data["place"], (data["error"], set()))
+            hosts.add(host)
+        if pass_on is not None:
+            pass_on(note)
 
     @property
     def now(self) -> float:
@@ -137,8 +164,25 @@ class Player:
         self.repeats_until = None
 
     async def _boot(self) -> None:
-        async with Session.at(self.layout.root) as session:
-            await start_simulated_hosts(session, store_trace=_LOG_NOTES)
+        try:
+            async with Session.at(self.layout.root) as session:
+                await start_simulated_hosts(session, store_trace=_LOG_NOTES)
+        except UsageError as error:
+            self.boot_error = error
+
+    def mistakes(self) -> list[str]:
+        """Returns why hosts and their tasks have ended, each reason once, and why the simulation cannot go on."""
+        simulation = self.server.simulation
+        names_by_reason: dict[str, list[str]] = {}
+        for name, host in status.hosts(simulation).items():
+            if host["state"] == "exited":
+                names_by_reason.setdefault(host["reason"], []).append(name)
+        found = [f"{listed(names)} ended: {reason}" for reason, names in names_by_reason.items()]
+        for error, hosts in self._ended_tasks.values():
+            found.append(f"A task of {listed(sorted(hosts))} has ended: {error}")
+        if simulation.failure:
+            found.append(f"The simulation cannot go on: {simulation.failure}")
+        return found
 
     async def submit(self, new: Input) -> Any:
         """Carries out an input at the present time, and returns its result."""
@@ -160,8 +204,18 @@ class Player:
         digest = self.server.timeline.recorder.digest()
         return replace(self._moment, inputs=tuple(self.inputs), time=self.now, digest=digest)
 
+    def inputs_before(self, time: float, position: int, *, undoes: bool) -> tuple[Input, ...]:
+        """Returns the inputs that going back keeps: the earlier ones, and a lesson.
+
+        Only the `position` in the simulation's log tells the inputs of one instant apart. That of an undo lies in the
+        input that it takes back."""
+        count = bisect_right(self._positions, position) - 1 if undoes else bisect_left(self._positions, position)
+        numbered = enumerate(self.inputs)
+        return tuple(given for at, given in numbered if at < count or given.time < time or given.kind == LESSON)
+
     def _begin(self, new: Input, write: Callable[[str], None]) -> asyncio.Task[Any]:
         self.inputs.append(new)
+        self._positions.append(self.server.timeline.position)
         if self.lesson is not None and _changes_cluster(new):
             self.lesson.is_changed = True
         task = self._spawn(self._carry_out(new, write), 1 + len(self.inputs))

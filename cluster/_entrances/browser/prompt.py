@@ -7,6 +7,7 @@ awaited. The command then starts again with that outcome at hand, and prints not
 from __future__ import annotations
 
 import asyncio
+import codecs
 import io
 import shlex
 import sys
@@ -22,6 +23,13 @@ OF_FAULTS = ("kill", "pause", "resume", "restart", "poweroff", "poweron", "parti
 REACHING = (*OF_OBJECTS, "rollout", *OF_FAULTS, "heal", "strike", "status", "node", "store", "cap")
 """These send messages into the cluster, so a link has to hold them."""
 LOOKING = ("why", "faults", "time", "help", "version", "--help", "-h")
+NEED_AN_INSTALLATION = {
+    ("store", "restore"): (),
+    ("store", "recover"): (),
+    ("store", "backup"): ("--from-disk",),
+    ("cap",): ("--engines", "--world", "--seed", "--seeds", "--distance", "--out"),
+}
+"""These start clusters of their own, or need the files of one that is down. A row with options is only about those."""
 MOST_LETTERS = 2000
 _PROGRAMS = (["capstan"], ["python3", "launch.py"], ["python", "launch.py"])
 _OUTPUT: ContextVar[Callable[[str], None] | None] = ContextVar("output", default=None)
@@ -42,12 +50,38 @@ def words_of(line: str) -> list[str]:
     if words and words[0] not in (*REACHING, *LOOKING, "up", "down"):
         remedy = f"install Capstan for it; this page has up, {', '.join((*REACHING, *LOOKING[:-2]))}"
         raise UsageError(f"a browser cannot run {words[0]!r:.40}", remedy=remedy)
+    _refuse_what_needs_an_installation(words)
     return words
+
+
+def _refuse_what_needs_an_installation(words: list[str]) -> None:
+    given = {word.partition("=")[0] for word in words}
+    for command, options in NEED_AN_INSTALLATION.items():
+        if tuple(words[: len(command)]) != command:
+            continue
+        refused = [option for option in options if option in given]
+        if refused or not options:
+            form = " ".join((*command, *refused))
+            raise UsageError(f"a browser cannot run `{form}`", remedy="install Capstan for it")
+    if words[:1] == ["cap"] and any("," in word for word in words):
+        raise UsageError("a browser cannot show the plot of several lengths", remedy="give --seconds one length")
 
 
 def is_input(words: Sequence[str]) -> bool:
     """Returns whether the command leaves a trace in the cluster. Of the time's controls, only `until` does."""
     return bool(words) and (words[0] in REACHING or list(words[:2]) == ["time", "until"])
+
+
+class _Bytes(io.RawIOBase):
+    """Takes the bytes that `logs` and `exec` pass on from a container."""
+
+    def __init__(self, write_text: Callable[[str], int]) -> None:
+        self._write_text = write_text
+        self._decoder = codecs.getincrementaldecoder("utf-8")(errors="replace")
+
+    def write(self, data: Any) -> int:
+        self._write_text(self._decoder.decode(data))
+        return len(data)
 
 
 class _Stream(io.TextIOBase):
@@ -57,6 +91,7 @@ class _Stream(io.TextIOBase):
 
     def __init__(self, otherwise: Any) -> None:
         self._otherwise = otherwise
+        self.buffer = _Bytes(self.write)
 
     def write(self, text: str) -> int:
         if not isinstance(text, str):  # click tries bytes, to tell the kinds of streams apart

@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.listing import entries, matching
 from cluster._entrances.browser.lessons import LESSONS, scenario_of
 from cluster._entrances.ui.asset_files import asset_files
 from cluster._experiments.execution.source import version
@@ -82,6 +83,10 @@ def _earlier_files(folder: Path) -> list[str]:
 
 
 def _site_files(work: Path) -> dict[str, bytes]:
+    """Returns the files by their names, each of which ends in a way that all common web servers know.
+
+    A browser refuses a module that is not sent as JavaScript, as nginx does not send `.mjs`. IIS sends no file at all
+    whose ending it does not know."""
     fetch_pyodide(work)
     with zipfile.ZipFile(work / "source.zip", "w") as source:
         for name, path in _sources():
@@ -89,13 +94,13 @@ def _site_files(work: Path) -> dict[str, bytes]:
     _run("Pyodide could not run Capstan", "node", _HERE / "assets" / "pack.mjs", work, folder=work)
     python = {"start.bin": (work / "start.bin").read_bytes()}
     for path in (work / "python_stdlib.zip", work / "pyodide/pyodide.asm.wasm", work / "pyodide/pyodide.asm.mjs"):
-        python[f"{path.name}.gzip"] = gzip.compress(path.read_bytes(), mtime=0)
+        python[f"{path.name}.gzip.bin"] = gzip.compress(path.read_bytes(), mtime=0)
     first = sum(map(len, python.values()))
     python |= {name: (work / name).read_bytes() for name in ("usual.bin", "rare.bin")}
     lock = json.loads((work / "pyodide/pyodide-lock.json").read_bytes()) | {"packages": {}}
     python |= {
         "pyodide-lock.json": json.dumps(lock).encode(),
-        "pyodide.mjs": (work / "pyodide/pyodide.mjs").read_bytes(),
+        "pyodide.js": (work / "pyodide/pyodide.mjs").read_bytes(),
     }
     python["bundles.txt"] = (_HERE / "pyodide/bundles.py").read_bytes()
     files = {f"python/{name}": data for name, data in python.items()} | _page_files() | {"LICENSES.txt": _licenses()}
@@ -107,7 +112,7 @@ def _site_files(work: Path) -> dict[str, bytes]:
 
 
 def _page_files() -> dict[str, bytes]:
-    own = (path for path in (_HERE / "assets").iterdir() if path.name not in ("offline.js", "pack.mjs"))
+    own = (path for path in entries(_HERE / "assets") if path.name not in ("offline.js", "pack.mjs"))
     files = {f"assets/{path.name}": path.read_bytes() for path in (*asset_files().values(), *own)}
     head = f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">\n'
     head += '<link rel="stylesheet" href="assets/static.css">\n'
@@ -124,9 +129,8 @@ def _licenses() -> bytes:
             file for file in distribution(name).files or () if file.name.upper().startswith(("LICENSE", "COPYING"))
         )
         parts += [f"===== {name}", *(file.read_text("utf-8") for file in texts)]
-    parts += [
-        f"===== {path.stem}\n{path.read_text('utf-8')}" for path in (_HERE.parent / "ui/assets").glob("*.LICENSE")
-    ]
+    for path in matching(_HERE.parent / "ui/assets", "*.LICENSE"):
+        parts.append(f"===== {path.stem}\n{path.read_text('utf-8')}")
     return "\n\n".join(parts).encode()
 
 
@@ -158,8 +162,8 @@ def _sources() -> Iterator[tuple[str, Path]]:
         if not spec.submodule_search_locations:
             yield origin.name, origin
             continue
-        for path in sorted(origin.parent.rglob("*.py")):
+        for path in matching(origin.parent, "**/*.py"):
             if not (relative := path.relative_to(origin.parents[1]).as_posix()).startswith(_LEFT_OUT):
                 yield relative, path
-    for path in sorted((*SHIPPED.glob("lesson-*.yaml"), *SHIPPED.glob("manifests/*.yaml"))):
+    for path in sorted((*matching(SHIPPED, "lesson-*.yaml"), *matching(SHIPPED, "manifests/*.yaml"))):
         yield f"scenarios/{path.relative_to(SHIPPED).as_posix()}", path

@@ -107,7 +107,7 @@ class LiveContext(StandingContext):
 
     def change(self, change: Callable[[ClusterSpec], ClusterSpec]) -> None:
         """Changes the cluster's file, which no other command writes meanwhile."""
-        from cluster._library.lifecycle.certificates import make_identities
+        from cluster._library.lifecycle.certificates import PKI, make_identities
 
         where, before = self.session.folder, self._saved
         lock = os.open(where, os.O_RDONLY)
@@ -116,7 +116,9 @@ class LiveContext(StandingContext):
             self._adopt(change(load_spec(where)))
             save_spec(where, self.spec)
             note_spec(self.world, where / SPEC)
-            if set(workers(self.spec)) - set(workers(before)):
+            # A simulated cluster has certificates only for kubectl, so one in a browser has none.
+            has_certificates = not self.session.is_simulated or (where / PKI).exists()
+            if has_certificates and set(workers(self.spec)) - set(workers(before)):
                 make_identities(where, self.spec)
         finally:
             os.close(lock)

@@ -2,7 +2,7 @@
 
 import { Component } from "./preact.min.js";
 import { control } from "./cluster_time.js";
-import { act, ask, model, update } from "./model.js";
+import { act, ask, model, toPresent, update } from "./model.js";
 import { Card, Text, empty, html, sign } from "./parts.js";
 
 const HOST = `import asyncio
@@ -28,9 +28,9 @@ async def run(host):
 `;
 
 const site = await (await fetch("site.json")).json();
-const own = { progress: 0, code: null, prediction: {}, file: { name: "node.py", text: HOST }, typed: [] };
+const own = { progress: 0, code: null, blocked: "", saved: {}, prediction: {}, file: { name: "node.py", text: HOST }, typed: [] };
 const waiting = new Map();
-let [worker, requests, link] = [null, 0, ""];
+let [worker, receive, requests, link, hasCode] = [null, null, 0, "", false];
 
 // ── the worker ──
 
@@ -45,7 +45,8 @@ async function keepFiles() {
 }
 
 async function open(agreed = false) {
-  own.code = null;
+  Object.assign(own, { code: null, blocked: "", saved: {} });
+  hasCode ||= agreed;
   if (link) update({ notice: null });
   try {
     own.code = (await ask("open", { text: link, on: agreed })).code;
@@ -56,32 +57,77 @@ async function open(agreed = false) {
   update();
 }
 
-function withoutLink() {
+function forgetLink() {
   link = "";
   history.replaceState(null, "", location.pathname + location.search);
+}
+
+function withoutLink() {
+  forgetLink();
   return open();
+}
+
+// Seconds after which a silent worker is given up. One that can name the line of a blocked host does so after 10 s.
+// They are counted and not timed, so that a laptop may sleep.
+const MOST_SILENCE = 20;
+const UNKNOWN_LINE = `Python has not answered for ${MOST_SILENCE} s, and a browser cannot see in which line it is. `
+  + "Look in your code for one call that never returns, such as sum() of an endless iterator.";
+
+const startWorker = () => new Promise((listens) => {
+  const made = new Worker("assets/worker.js", { type: "module" });
+  let [silence, isWatched, downloads] = [0, false, false];
+  const counting = setInterval(() => {
+    if (isWatched && !downloads) silence += 1;
+    if (silence >= MOST_SILENCE) giveUp(UNKNOWN_LINE);
+  }, 1000);
+
+  function giveUp(reason) {
+    clearInterval(counting);
+    made.onmessage = null;
+    made.terminate();
+    startAgain(reason);
+  }
+
+  made.onerror = () => update({ lost: "This browser could not start Python. A current Chromium can, if a web server serves the page." });
+  made.onmessage = ({ data }) => {
+    silence = 0;
+    if (data.listens) listens(made);
+    else if (data.alive) isWatched = true;
+    else if ("downloads" in data) ({ downloads } = data);
+    else if (data.changes) receive(JSON.parse(data.changes));
+    else if (data.blocked) giveUp(data.blocked);
+    else if (data.failure && isWatched) giveUp(`Python has stopped while your code was loaded: ${data.failure.trim().split("\n").at(-1)}`);
+    else if (data.failure) update({ lost: `Python has stopped: ${data.failure}` });
+    else if (data.answer) waiting.get(data.number)(JSON.parse(data.answer), waiting.delete(data.number));
+    else if (data.progress - own.progress > 0.02 || data.progress >= 1) update(Object.assign(own, data) && {});
+  };
+});
+
+// The new worker gets the user's files and the transcript, and starts a cluster that runs none of those files.
+async function startAgain(reason) {
+  const { files, transcript = "" } = model.live;
+  const kept = { text: `${transcript}error: ${reason}\n`, entry: { ...files, ...own.saved } };
+  for (const answer of waiting.values()) answer({ error: reason });
+  waiting.clear();
+  [worker, hasCode, own.blocked] = [startWorker(), false, reason];
+  forgetLink();
+  toPresent();
+  update({ live: { transcript: kept.text }, chosen: null, view: "cluster" });
+  await act("recover", kept);
+  hasCode = true;
 }
 
 export const connection = {
   post: async (operation, body) => {
     const number = (requests += 1);
-    (await worker).postMessage({ number, operation, body });
+    (await worker).postMessage({ number, operation, body, hasCode });
     return new Promise((done) => waiting.set(number, done));
   },
 
-  open(receive) {
+  open(receiveChanges) {
     if (worker && location.hash.slice(1) === link) return;
-    worker ??= keepFiles().then(() => new Promise((listens) => {
-      const made = new Worker("assets/worker.js", { type: "module" });
-      made.onerror = () => update({ lost: "This browser could not start Python. A current Chromium can, if a web server serves the page." });
-      made.onmessage = ({ data }) => {
-        if (data.listens) listens(made);
-        else if (data.changes) receive(JSON.parse(data.changes));
-        else if (data.failure) update({ lost: `Python has stopped: ${data.failure}` });
-        else if (data.answer) waiting.get(data.number)(JSON.parse(data.answer), waiting.delete(data.number));
-        else if (data.progress - own.progress > 0.02 || data.progress >= 1) update(Object.assign(own, data) && {});
-      };
-    }));
+    receive = receiveChanges;
+    worker ??= keepFiles().then(startWorker);
     link = location.hash.slice(1);
     open();
   },
@@ -106,7 +152,7 @@ const Consent = () => own.code && html`<${Card} id="consent" title="This link ha
 const visible = (text) => text.replace(/[^\n\x20-\x7e]/gu, (letter) => (/\p{C}|\p{Z}/u.test(letter) ? `\\u{${letter.codePointAt(0).toString(16)}}` : letter));
 
 async function begin(name) {
-  own.prediction = {};
+  Object.assign(own, { prediction: {}, blocked: "" });
   await act("lesson", { id: name });
 }
 
@@ -142,7 +188,18 @@ export const Top = () => html`<${Consent} />${!own.code && html`<section class="
   <div class="row"><b>Lessons:</b>${site.lessons.map(({ name, label, title }) => html`
     <button id=${name} title=${title} aria-pressed=${model.live.lesson?.name === name} onClick=${() => begin(name)}>${label}</button>`)}
     ${model.live.warning && html`<p id="warning">${sign("unknown")} ${model.live.warning}</p>`}<${Progress} /></div>
-  ${model.live.lesson && html`<${Lesson} />`}</section>`}`;
+  ${model.live.lesson && html`<${Lesson} />`}</section>`}<${Mistakes} />`;
+
+// What has gone wrong in the user's code: the hosts and tasks that have ended, or why Python was started again.
+function Mistakes() {
+  const { blocked } = own;
+  const mistakes = model.live.mistakes || [];
+  if (!blocked && !mistakes.length) return null;
+  const edit = model.view !== "files" && html`<button id="mend" onClick=${() => update({ view: "files" })}>Open your files</button>`;
+  return html`<${Card} id="mistakes" title="Problems in your code" tools=${edit}><div class="stack" role="alert">
+    ${[blocked, ...mistakes].filter(Boolean).map((text) => html`<p>${sign("fail")} <bdi>${text}</bdi></p>`)}
+    ${blocked && empty("The page has started a new cluster without your hosts. Your files are kept.")}</div><//>`;
+}
 
 // ── links ──
 
@@ -161,6 +218,7 @@ export const Share = () => html`<button id="share" disabled=${!model.live.time} 
 
 async function type(line) {
   own.typed.push(line);
+  own.blocked = "";
   return ask("type", { text: line }).catch((error) => update({ notice: { text: error.message, tone: "fail" } }));
 }
 
@@ -189,12 +247,16 @@ export function Files() {
   const isCode = file.name.endsWith(".py");
   const edit = (key) => (event) => update(Object.assign(file, { [key]: event.target.value }) && {});
   const use = (line) => async () => {
-    if (!(await act("file", file)) || !line) return;
+    hasCode ||= isCode;
+    const { name, text } = file;
+    if (!(await act("file", { name, text }))) return;
+    own.saved[name] = text; // a host may block before the worker has sent its state again
+    if (!line) return;
     update({ view: "cluster" });
     await type(line);
   };
   const add = `--add ${file.name.slice(0, -3).toLowerCase().replaceAll("_", "-")}=${file.name}:run,count=3`;
-  return html`<${Card} id="files" title="Your files" tools=${Object.entries(model.live.files || {}).map(([name, text]) => html`
+  return html`<${Mistakes} /><${Card} id="files" title="Your files" tools=${Object.entries(model.live.files || {}).map(([name, text]) => html`
       <button class="quiet" onClick=${() => update(Object.assign(file, { name, text }) && {})}>${name}</button>`)}>
     ${empty("Write a host of your own in Python, or a manifest in YAML. Commands find the file by its name, and a link holds it.")}
     <label>Name <input id="file-name" value=${file.name} onInput=${edit("name")} /></label>

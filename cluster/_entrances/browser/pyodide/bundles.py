@@ -11,6 +11,7 @@ import importlib
 import json
 import marshal
 import os
+import signal
 import sys
 import warnings
 from collections.abc import Callable, Mapping, Sequence
@@ -48,12 +49,26 @@ class _Absent(type):
         raise UsageError(f"this needs {cls.__name__}, which a browser lacks", remedy="install Capstan for it")
 
 
-class _AbsentModules(Loader):
+def _stand_ins(module: str) -> dict[str, Any]:
+    """Returns the names of an absent module that the page's commands need, and that therefore work."""
+    if module == "resource":  # files are in memory, and any number of them can be open
+        return {"RLIM_INFINITY": -1, "getrlimit": lambda kind: (-1, -1)}
+    if module == "cryptography.hazmat.primitives.ciphers.aead":
+        from cluster._entrances.browser.pyodide.aes_gcm import AESGCM
+
+        return {"AESGCM": AESGCM}
+    return {}
+
+
+class AbsentModules(Loader):
+    """Finds and loads the modules of ABSENT."""
+
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         return ModuleSpec(name, self, is_package=True) if name.partition(".")[0] in ABSENT else None
 
     def exec_module(self, module: ModuleType) -> None:
         vars(module)["__getattr__"] = partial(_Absent.__getattr__, _Absent(module.__name__, (), {}))
+        vars(module).update(_stand_ins(module.__name__))
 
 
 MODULES: dict[str, bytes] = {}
@@ -117,7 +132,7 @@ def install(download: Callable[[str], bytes] | None) -> None:
     """Lets imports find the bundles. `download` returns the bundle of a name, and blocks meanwhile."""
     global _download
     _download = download
-    sys.meta_path.insert(0, _AbsentModules())
+    sys.meta_path.insert(0, AbsentModules())
     sys.path_hooks.insert(0, _Folder)
     sys.path.append(ROOT)
     vars(os).setdefault("geteuid", os.getuid)
@@ -137,11 +152,21 @@ class Worker:
 
         self._loop, self._answer = WorkerLoop(), answer
         self._tasks: set[asyncio.Task[None]] = set()
+        self._begin_turn: Callable[[], None] = lambda: None
 
         def begin() -> None:
             self._page = Page(release, self._loop.is_idle, send)
 
         self._loop.call_soon(begin)
+
+    def watch(self, report: Callable[[str], None]) -> int:
+        """Returns the signal that makes it look for a host that blocks. `report` gets the verdict."""
+        from cluster._entrances.browser.blocked_hosts import BlockedHosts
+
+        blocked = BlockedHosts(report)
+        self._begin_turn = blocked.begin_turn
+        signal.signal(signal.SIGUSR1, blocked.look)
+        return int(signal.SIGUSR1)
 
     def request(self, number: int, operation: str, body: str) -> None:
         self._tasks.add(task := self._loop.create_task(self._serve(number, operation, body)))
@@ -158,4 +183,5 @@ class Worker:
     def run(self) -> float | None:
         """Returns the seconds after which it wants to run again."""
         asyncio._set_running_loop(None)
+        self._begin_turn()
         return self._loop.run_for_a_moment()

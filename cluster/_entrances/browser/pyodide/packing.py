@@ -84,6 +84,7 @@ def pack(bundles: dict[str, Any], source: str, out: str) -> None:
     _ask(worker, answers, "lesson", id="lesson-daemonset")
     for line in _WARM_UP:
         _ask(worker, answers, "type", text=line)
+    worker.watch(lambda verdict: None)
     second = imported[len(first) :]
     data = {path: content for path, content in files.items() if not path.endswith(".py")}
     rare = {path: files[path] for path in sorted(files.keys() - data.keys() - set(imported))}

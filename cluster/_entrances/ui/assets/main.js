@@ -126,6 +126,7 @@ function Page() {
       ${((ofAMoment && (!Static || (shown().headline && !model.live.lesson))) || lost) && html`<${Futures} /><${Headline} />`}
       ${!lost && (ofAMoment || view === "logs") && html`<${Chooser} />`}
       ${!lost && (!ofAMoment || shown().headline) && html`<${VIEWS[view][1]} />`}
+      ${Static && !lost && ofAMoment && !shown().headline && model.live.transcript && html`<${Static.Prompt} />`}
       <p class="spoken" role="status">${spoken}</p>
     </main>
     <footer>

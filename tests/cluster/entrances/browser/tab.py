@@ -53,6 +53,11 @@ class Tab:
         assert (found, self.state["transcript"] != before) == (status, True), printed
         return printed
 
+    def typed(self, line):
+        """Returns the status and the output, without waiting until the state has been sent."""
+        status = self.ask("type", text=line)["status"]
+        return status, self._page._transcript.rpartition(f"$ {line}\n")[2]
+
     def time(self):
         return json.loads(self.type("time show -o json"))
 

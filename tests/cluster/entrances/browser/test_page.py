@@ -13,6 +13,13 @@ from tests.proc.transcripts import missing_lines, steps_of
 
 pytestmark = pytest.mark.slow
 WRITES_A_FILE = "open('ran', 'w').close()\n\nasync def run(host):\n    await host.receive('never')\n"
+EARLIER_LINK = (
+    "eNqFkcFugzAMhl8l8qUXWiUpEEDaXqSaptCYKiIQlIS1VcW7z6yXqVrXm2399vfbvsE8QXP4yKCzDiM0tyUDO05zovhwg2QHhIbveFmXMs8lrwrO"
+    "9zVXGfR2NNDA0Q-DpiiDhJe0FgLqhMzg5Px1wDGxM7Zsu7WDPiEbT3a8kNjGz5j8NCHNSGHGJfsFU1JWuRRClCKvKymfw9YWNo_JOrZ5IOovbZ1u"
+    "HbL3NyY2L5hCVkLlRcWF4Fyp4p8FJ3_G4LuOnX3oMWz5i9Hy-Whnjz11j3pVQkzB9kh5682VXgG0SvgJbPSOjkqaQcdETEGqzgcqiAjL8ocBeund"
+    "gHg0UGZg7AnjuktZGpRtVSmpW5SF6lpT080Nr43iRbsnTECHOq5sutKO38GDpm6xfAMzybC9"
+)
+"""The release 140a2955 made it, of a write, `time until`, a typed fault and a clicked one."""
 
 
 @pytest.fixture
@@ -34,6 +41,34 @@ def test_a_link_and_going_back_repeat_the_run(tab, story):
     assert tab.time()["digest"] == first["digest"]
     tab.ask("open", text=link)
     assert (tab.time()["time"], tab.time()["digest"], tab.state["warning"]) == (first["time"], first["digest"], "")
+
+
+def test_one_undo_takes_back_one_command_or_click_and_no_file(tab):
+    tab.type("time stop")
+    steps = (
+        lambda: tab.type("create deployment web --image nginx"),
+        lambda: tab.type("poweroff worker-0"),
+        lambda: tab.ask("strike", entry={"isolate": "worker-1", "for": "1h"}),
+        lambda: tab.ask("strike", entry={"pause": "proxy-2", "for": "1h"}),
+        lambda: tab.ask("heal"),
+        lambda: tab.type("node add"),
+    )
+    logs = []
+    for step in steps:
+        logs.append(tab.type("time log"))
+        step()
+        tab.type("get nodes")
+    tab.ask("file", name="kept.yaml", text="mine")
+    assert len({*logs, tab.type("time log")}) == len(steps) + 1
+    for log in reversed(logs):
+        tab.type("time back")
+        assert tab.type("time log") == log
+    assert tab.state["files"] == {"kept.yaml": "mine"}
+
+
+def test_a_link_of_an_earlier_release_leads_to_the_same_state(tab):
+    tab.ask("open", text=EARLIER_LINK)
+    assert tab.time()["digest"] == read_link(EARLIER_LINK).digest
 
 
 def test_the_readme_can_be_typed(tab):
