@@ -13,3 +13,9 @@ def notice(line: str) -> None:
 def warn_of_secrets(folder: Path) -> None:
     private = f"the scenarios and raw records in {folder} may hold the values of Secrets, passwords or tokens"
     notice(f"warning: {private}, so only you can read them; publish only the reports, which mask the values")
+
+
+def warn_of_private_file(file: Path) -> str:
+    warning = f"warning: {file} holds the values of Secrets, passwords or tokens, so only you can read it"
+    notice(warning)
+    return warning

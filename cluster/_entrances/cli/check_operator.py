@@ -6,11 +6,12 @@ import shlex
 import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 import click
 
+from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.state_folder import IMAGES, RUNS, guard
@@ -23,10 +24,12 @@ from cluster._entrances.testing.stale_cache.pod import Workload, take_workload
 from cluster._entrances.testing.stale_cache.steps import read_steps
 from cluster._entrances.testing.stale_cache.trial import Options
 from cluster._experiments.checkers.checker import CheckResult
+from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.report.verdict import to_data
 from cluster._library.connection.session import STATE
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.objects.access import read_objects
+from cluster._library.private_files import kept_private
 from cluster._library.spec.option_names import renamed
 from cluster.testing.cluster import Cluster
 
@@ -90,6 +93,8 @@ def check_operator_command(
     validate_faults(faults)
     read_steps(Path(steps))
     needed = read_objects(*setup) if setup else []
+    secrets = Secrets(argv, needed)
+    secrets.add_file(read_text(Path(steps)))
     operator: Sequence[str] | Workload = argv
     if workload:
         operator, needed = take_workload(workload, needed)
@@ -106,7 +111,8 @@ def check_operator_command(
         cluster.keep()
         logs = new_folder(Path(STATE) / RUNS, "operator")
         options = Options(lag, quiet, within, ignore, max_trials)
-        verdict = check_operator(cluster, operator, steps, logs, faults, options, show)
+        with kept_private(logs) if secrets else nullcontext():
+            verdict = check_operator(cluster, operator, steps, logs, faults, options, show)
     if output:
         print(out.to_json({**to_data(verdict), "run": {"folder": str(logs)}}))
     else:

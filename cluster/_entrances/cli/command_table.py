@@ -99,14 +99,21 @@ FIRST_HELP = {
 AS_KUBECTL = frozenset(SECTIONS["Objects, as with kubectl"]) - {"placement"}
 """The commands that kubectl has too."""
 SHOWING_VALUES = frozenset(
-    {"get", "logs", "exec", "container logs", "container exec", "run-on", "scenario show", "scenario convert"}
+    {
+        *("get", "logs", "exec", "run-on", "scenario show", "scenario convert"),
+        *("container run", "container logs", "container exec", "image inspect"),
+    }
 )
 """These commands exist to hand out an object, a program's output or a file as it is. So their standard output keeps
 secret values, while that of every other command is masked."""
 
 
 def shows_values(args: Sequence[str]) -> bool:
-    is_our_record = any(word.partition("=")[0] in ("--component", "--journal", "--run") for word in args)
-    if args and args[0] == "logs" and is_our_record:
-        return False
-    return any(" ".join(args[:length]) in SHOWING_VALUES for length in (1, 2))
+    """Returns whether the standard output of the command with these arguments keeps secret values."""
+    name = args[0] if args else ""
+    options = [word.partition("=")[0] for word in args]
+    if name == "logs" and {"--component", "--journal"} & set(options):
+        return False  # that is a record of Capstan's own
+    if name in AS_KUBECTL and any(option.startswith(("-o", "--output")) for option in options):
+        return True  # as in `create secret ... --dry-run=client -o yaml`
+    return name in SHOWING_VALUES or " ".join(args[:2]) in SHOWING_VALUES

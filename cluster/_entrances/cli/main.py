@@ -87,7 +87,8 @@ def main(args: Sequence[str], raises_import_errors: bool = False) -> int:
     if folder is not None and not (os.path.isdir(folder) and os.access(folder, os.X_OK)):
         return _print_error(f"-C: {str(folder)!r} is not a folder that you can enter", 2)
     folder = folder and folder.absolute()
-    with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt(), filtering(args):
+    filtered = filtering(args, quotes_files=bool(args) and args[0] in JUDGING)
+    with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt(), filtered:
         return _run(args, folder, raises_import_errors)
 
 
@@ -147,10 +148,7 @@ def _run(args: Sequence[str], folder: Path | None, raises_import_errors: bool) -
     except StatusError as error:
         return _print_error(_describe(error, "", args) + _hints(error), broken)
     except (KeyboardInterrupt, click.Abort) as interruption:
-        # Click raises Abort from the KeyboardInterrupt, whose note names the user's line that was running.
-        for note in getattr(interruption.__cause__ or interruption, "__notes__", ()):
-            print(printable(f"interrupted: {note}"), file=sys.stderr)
-        return INTERRUPTED
+        return _interrupted(interruption)
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # so that the last flush does not fail
         return 141
@@ -172,6 +170,13 @@ def _run(args: Sequence[str], folder: Path | None, raises_import_errors: bool) -
         at = traceback.extract_tb(error.__traceback__)[-1]
         where = f"{os.path.basename(at.filename)}:{at.lineno}"
         return _print_error(f"a bug at {where}: {type(error).__name__}: {error}; CAPSTAN_TRACE=1 shows more", broken)
+
+
+def _interrupted(interruption: BaseException) -> int:
+    """Click raises Abort from the KeyboardInterrupt, whose note names the user's line that was running."""
+    for note in getattr(interruption.__cause__ or interruption, "__notes__", ()):
+        print(printable(f"interrupted: {note}"), file=sys.stderr)
+    return INTERRUPTED
 
 
 def _hints(error: Exception) -> str:

@@ -56,22 +56,23 @@ class _CommandFilter:
         self._filter = OutputFilter(notes)
         self._has_begun = False
 
-    def in_output(self, text: str) -> str:
+    def without_files(self, text: str) -> str:
         if not self._has_begun:
             self._has_begun = True
             _learn_arguments(self._args)
             _learn_added_hosts(self._args)
         return self._filter.masked(text)
 
-    def in_errors(self, text: str) -> str:
+    def with_files(self, text: str) -> str:
         while self._notes.documents:
             _learn_document(self._notes.documents.pop())
-        return self.in_output(text)
+        return self.without_files(text)
 
 
 @contextmanager
-def filtering(args: Sequence[str]) -> Iterator[None]:
-    """Filters the output of the command that has these arguments."""
+def filtering(args: Sequence[str], *, quotes_files: bool) -> Iterator[None]:
+    """Filters the output of the command that has these arguments. If it `quotes_files`, the files that it has read are
+    searched for its results too, and not only for its errors."""
     if threading.current_thread() is not threading.main_thread():
         yield  # the streams belong to the whole process, so they are not a thread's to replace
         return
@@ -79,9 +80,9 @@ def filtering(args: Sequence[str]) -> Iterator[None]:
     with secret_notes.collecting() as notes:
         command = _CommandFilter(args, notes)
         if sys.stdout is not None and not shows_values(args):
-            sys.stdout = _FilteredStream(sys.stdout, command.in_output)
+            sys.stdout = _FilteredStream(sys.stdout, command.with_files if quotes_files else command.without_files)
         if sys.stderr is not None:
-            sys.stderr = _FilteredStream(sys.stderr, command.in_errors)
+            sys.stderr = _FilteredStream(sys.stderr, command.with_files)
         try:
             yield
         finally:

@@ -35,6 +35,7 @@ from cluster._experiments.scenario.semantics import POD_ADDONS
 from cluster._kubernetes.api.federation import names
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.session import Session, hides_faults
+from cluster._library.explanation.stored_secrets import add_decided
 from cluster._library.simulation.client.clock import on_clock, sleep_in_real_time
 from cluster._library.simulation.control import FASTEST, TimeControl, state_of
 from cluster._library.simulation.files import simulated_time
@@ -89,6 +90,7 @@ class Connection:
         self._secrets = Secrets()
         """The server masks what this learns in all that it sends."""
         self._secrets.add_records(session.spec)
+        add_decided(self._secrets, session.spec, self.world.layout)
         # A page with its own simulator has no server, and one more watch would change what its links repeat.
         learning = None if self.world.layout.control in IN_PROCESS else self._secrets
         self.watches = Watches(

@@ -26,6 +26,7 @@ from cluster._entrances.ui.history import State, embedded, encode
 from cluster._entrances.ui.live import Live
 from cluster._experiments.scenario import files
 from cluster._library.connection.session import SPEC, Session, folder
+from cluster._library.simulation import progress
 from cluster._library.simulation.control import TimeControl
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
@@ -237,10 +238,13 @@ class Operations:
 
     async def _control_time(self, body: Body) -> dict[str, str]:
         """Controls the time. `id` is the verb, `text` its argument, and `name` that of a scenario to be saved."""
+        if body.id == "stop" and await progress.long_repetition(where := self.live(body.cluster).layout.root):
+            progress.interrupt(where)
         async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
             if body.id != "save":
                 return await cluster_time.carry_out(session, body.id, body.text)
-            return _save_as_new(body.name, await TimeControl(session).scenario(_checked_name(body.name)))
+            text = await TimeControl(session).scenario(_checked_name(body.name))
+        return _save_as_new(body.name, text, session.folder)
 
     async def _switch_clients(self, body: Body) -> None:
         self.live(body.cluster).connection.clients.switch(body.on)
@@ -294,7 +298,7 @@ class Operations:
         return draft.text(body.name)
 
     async def _save(self, body: Body) -> dict[str, str]:
-        return _save_as_new(body.name, self._draft(body))
+        return _save_as_new(body.name, self._draft(body), self.live(body.cluster).layout.root)
 
     async def _run(self, body: Body) -> dict[str, str]:
         """The shipped scenario `id`, or the draft. `on`: in the cluster that the page shows."""
@@ -328,13 +332,13 @@ def _checked_name(name: str) -> str:
     return name
 
 
-def _save_as_new(name: str, text: str) -> dict[str, str]:
+def _save_as_new(name: str, text: str, cluster: Path) -> dict[str, str]:
     """Writes NAME.yaml in the working directory, or NAME-2.yaml and so on: no file is overwritten."""
     from cluster._library.private_files import write_unmasked  # a browser starts without this import
 
     for number in count(1):
         path = Path.cwd() / (f"{name}.yaml" if number == 1 else f"{name}-{number}.yaml")
         with suppress(FileExistsError):
-            warning = write_unmasked(path, text)
+            warning = write_unmasked(path, text, cluster=cluster)
             break
     return {"text": "; ".join(filter(None, (f"saved as {path}", warning))), "command": command_line("run", path)}

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -71,11 +72,31 @@ def _mistake_in_measures(measures: Any) -> str:
     return ""
 
 
+def masked_finals(run: Run) -> dict[str, Any]:
+    """Returns the run's `finals` as its folder keeps them. A question has a command, and so perhaps a password."""
+    rows = run.finals.get(ANSWERS)
+    if run.secrets is None or not isinstance(rows, Mapping):
+        return dict(run.finals)
+    # Questions that differ only in a password are left out, because each could get the other's answer.
+    uses = Counter(map(run.secrets.in_text, rows))
+    distinct = {asked: row for asked, row in rows.items() if uses[run.secrets.in_text(asked)] == 1}
+    return {**run.finals, ANSWERS: run.secrets.in_value(distinct)}
+
+
+def _row_of(run: Run, asked: str) -> Any:
+    rows = run.finals.get(ANSWERS)
+    if not isinstance(rows, Mapping):
+        return None
+    if asked not in rows and run.secrets is not None:
+        asked = run.secrets.in_text(asked)
+    return rows.get(asked)
+
+
 def _judge(run: Run, options: Options) -> Finding:
     program, numbers = options["run"] or NAME, shown(run, options["workload"])
     name = options["name"] or (program if isinstance(program, str) else shlex.join(program))
-    rows, decisions = run.finals.get(ANSWERS), decisions_in(run)
-    match rows.get(question(options.values)) if isinstance(rows, Mapping) else None:
+    decisions = decisions_in(run)
+    match _row_of(run, question(options.values)):
         case {"answer": answer, "lookedAt": int(looked_at)} if not mistake_in(answer, len(numbers), len(decisions)):
             named = [numbers[index] for index in answer.get("operations", ())[:MAX_SENTENCES]]
             summary = f"{name}: {answer['reason']}"

@@ -42,6 +42,7 @@ from cluster._base.listing import matching
 from cluster._base.state_folder import make_output_folder
 from cluster._base.trees import sync_trees
 from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.own_check import masked_finals
 from cluster._experiments.execution.source import source
 from cluster._experiments.history.absences import with_absences
 from cluster._experiments.history.effects import Absence
@@ -247,7 +248,7 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
         "meta": asdict(run.meta),
         "strikes": list(map(_strike_row, run.strikes)),
         "moments": [asdict(moment) for moment in run.moments],
-        "finals": dict(run.finals),
+        "finals": masked_finals(run),
         "gaps": [asdict(gap) for gap in run.gaps],
         "contacts": [asdict(contact) for contact in run.contacts],
         "counts": {**counts, "watches": len(run.watches)},

@@ -100,10 +100,12 @@ class Secrets:
 
     def add_records(self, root: Any) -> None:
         """Learns the values in every field of a dataclass and of those inside it, such as a scenario or a spec."""
-        records = [root]
+        records, found = [root], []
         for record in records:  # it grows meanwhile
-            names = [each.name for each in fields(record) if each.compare]  # the others say where it was written
-            self.add({name: _plain(getattr(record, name), records) for name in names})
+            # The fields that are not compared say only where it was written.
+            values = {each.name: getattr(record, each.name) for each in fields(record) if each.compare}
+            found.append({name: _plain(value, records) for name, value in values.items() if value})
+        self.add(found)
 
     def add_decisions(self, records: Iterable[Record]) -> None:
         """Learns the passwords that the user's hosts have stated as facts, wherever they have got them from."""

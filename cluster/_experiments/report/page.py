@@ -22,7 +22,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of
 from cluster._experiments.checkers.registry import grounds_of
-from cluster._experiments.history.own_hosts import added_hosts_in, has_only_added_hosts
+from cluster._experiments.history.own_hosts import added_hosts_in, ended_tasks, has_only_added_hosts
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import (
     availability,
@@ -177,6 +177,7 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
         "reason": reason(verdict),
         "subject": verdict.subject,
         "untested": verdict.untested,
+        "ended_tasks": ended_tasks(run),
         "at_risk": exposure(verdict),
         "controls": control_lines(verdict),
         "control_folders": sorted({each.folder for result in verdict.controls for each in result.runs} - {""}),

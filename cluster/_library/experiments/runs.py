@@ -10,6 +10,7 @@ import tempfile
 import textwrap
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextvars import Context
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
@@ -421,6 +422,13 @@ def run(
 
 def _in_new_cluster(scenario: Scenario, seed: int, environment: RunEnvironment, place: Path | None) -> Run:
     from cluster._library.connection.loops import ThreadLoop
+
+    if environment.name == "sim" and scenario.shape.add:
+        # Only in the main thread can a host be interrupted that blocks.
+        run = Context().run(simulate, scenario, seed, environment=environment)
+        if run.meta.interrupted:
+            raise KeyboardInterrupt(run.meta.problem)
+        return run
 
     async def work() -> Run:
         if environment.name == "sim":  # in a thread without a loop

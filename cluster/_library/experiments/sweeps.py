@@ -23,7 +23,7 @@ from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import known_secrets
 from cluster._experiments.execution.cluster_setup import check_supported, unrepeatable
 from cluster._experiments.execution.own_checks import refuse_impossible
-from cluster._experiments.history.secret_values import Secrets, mode_for
+from cluster._experiments.history.secret_values import PRIVATE, Secrets, mode_for
 from cluster._experiments.hunt.realizing import for_seed, validate
 from cluster._experiments.report.sweep import text
 from cluster._experiments.report.sweep.data import TABLES, Axis, SweepData, SweepRun
@@ -35,7 +35,7 @@ from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.varied import MAX_FIELDS, MAX_VARIANTS, OPTION, VariedField
 from cluster._library.experiments import runs
 from cluster._library.experiments.tables import find_table, write_text
-from cluster._library.notices import notice
+from cluster._library.notices import notice, warn_of_secrets
 from cluster._library.real_hunt import hunt as real
 from cluster._library.real_hunt.folder import HuntFolder
 from cluster._library.real_hunt.repetition import play_each
@@ -112,9 +112,11 @@ class SweepDriver:
         named = {_name_of(index): each.scenario for index, each in enumerate(self._variants)}
         files = {f"{name}.yaml": scenario for name, scenario in named.items()}
         if folder is not None:
+            private = {name for name, scenario in files.items() if known_secrets.of_scenario(scenario)}
             for name, scenario in files.items():
-                write_text(folder / name, [scenario.text], mode_for(scenario.text))
-            runs.warn_if_secret(self._variants[0].scenario, folder)
+                write_text(folder / name, [scenario.text], PRIVATE if name in private else mode_for(scenario.text))
+            if private:
+                warn_of_secrets(folder)
         if self.world == "sim":
             workers = options.jobs or os.cpu_count() or 1
             simulate_each(

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
 _WITHOUT_VALUES = ("Event", "Lease", "Node", "Endpoints", "EndpointSlice", "ClusterRole", "CustomResourceDefinition")
 """The objects of these kinds are many or large, and users put no values into them."""
+_DECISION_BYTES = 1_000_000
 _OF_HELM = "helm.sh/release.v1"
 
 
@@ -51,7 +52,17 @@ def secrets_in_folder(where: Path) -> Secrets:
             spec = load_spec(layout.root)
             disk_of = partial(disk_in_folder, layout, is_simulated(layout.root))
             add_stored(secrets, spec, space_on_disk(spec, (), disk_of), layout.root)
+            add_decided(secrets, spec, layout)
     return secrets
+
+
+def add_decided(secrets: Secrets, spec: ClusterSpec, layout: Layout) -> None:
+    """Learns the passwords in the latest decisions of the user's hosts."""
+    from cluster._world.proc.reason_files import hosts_in, read_latest  # a simulation does without this import
+
+    if spec.added:
+        hosts = [host for host in hosts_in(layout.reasons) if host.rpartition("-")[0] in spec.added]
+        secrets.add_decisions(read_latest(layout.reasons, hosts, _DECISION_BYTES).records)
 
 
 def add_stored(secrets: Secrets, spec: ClusterSpec, read_space: ReadSpace, where: Path | None) -> None:

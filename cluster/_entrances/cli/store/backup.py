@@ -15,6 +15,7 @@ from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE
 from cluster._library.connection.session import Session, folder, own_folder, suggest
 from cluster._library.lifecycle.certificates import PKI
 from cluster._library.lifecycle.subfolders import prepare_for_new
+from cluster._library.notices import warn_of_private_file
 from cluster._library.storage.backup import MOST, inspect, restore_cluster, take, take_from_disk
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
@@ -53,6 +54,7 @@ async def backup_command(file: Path, member: str, output: str, cluster: str, fro
     The store goes on serving. The contents of volumes, your images and the keys of Secrets are not in the file."""
     if from_disk:
         data = await take_from_disk(folder(cluster), file, member)
+        _warn_if_secret(folder(cluster), file)
         return _say(output, data, f"{file} from the disk of {data['member']}: {_summary(data)}")
     session = Session(cluster)
     if not is_running(Layout.of(session.folder)):
@@ -60,7 +62,15 @@ async def backup_command(file: Path, member: str, output: str, cluster: str, fro
         raise UsageError("no cluster is up here", place=str(session.folder), remedy=remedy, status=1)
     async with session:
         data = await take(session, file, member)
+    _warn_if_secret(session.folder, file)
     return _say(output, data, f"{file} from {data['member']}: {_summary(data)}")
+
+
+def _warn_if_secret(where: Path, file: Path) -> None:
+    from cluster._library.explanation.stored_secrets import secrets_in_folder  # other commands do without this import
+
+    if secrets_in_folder(where):
+        warn_of_private_file(file)
 
 
 @click.command("verify")
