@@ -73,13 +73,18 @@ def undo_each(shell, *commands):
 
 
 def test_each_command_of_one_instant_is_undone_alone(cluster):
-    def refused_and_done():
-        cluster.run("create", "deployment", "web", "--image", "nginx")
-        cluster.run("create", "deployment", "web", "--image", "nginx", "-n", "none", status=1)
-
     undo_each(cluster, "poweroff worker-0", "isolate worker-1", "heal --all", "create configmap one", "kill proxy-0")
+
+
+def test_what_was_refused_or_has_happened_by_itself_is_no_command(cluster):
     before = texts(cluster)
-    refused_and_done()
+    cluster.run("time", "run", "1")
+    with cluster.start("strike", "cordon: worker-0", "--for", "1h") as strike:
+        assert "in force" in strike.stdout.readline()
+    until(lambda: not cluster.control("status")["held"])  # the cluster ends the cordon of a killed command
+    cluster.run("time", "stop")
+    cluster.run("create", "configmap", "refused", "-n", "none", status=1)
+    cluster.run("kill", "pods:default/app=none", status=1)
     cluster.run("time", "back")
     assert texts(cluster) == before
 

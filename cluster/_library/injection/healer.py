@@ -16,6 +16,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._library.connection.session import Session
 from cluster._library.injection.fault_list import orphans_in
 from cluster._library.injection.faults import heal_row
+from cluster._library.simulation.client.link import as_no_command
 
 PATIENCE = 60.0
 """Seconds for which it waits for a cluster that is starting, or recovering from the other faults of a killed run."""
@@ -51,4 +52,5 @@ async def _main(where: Path) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(_main(Path(sys.argv[1])))
+    with as_no_command():
+        asyncio.run(_main(Path(sys.argv[1])))

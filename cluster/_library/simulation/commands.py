@@ -24,6 +24,8 @@ from typing import Any, NamedTuple
 from cluster._library.simulation.input_log import MARK, Input
 from cluster._world.rpc_batching import BATCH_SUFFIX
 
+NO_COMMAND = ""
+"""The ID of the inputs of a program that the cluster itself has started."""
 API_WRITES = ("create", "update", "patch", "delete", "evict")
 STORE_WRITES = (
     *(f"store.{verb}" for verb in ("put", "delete", "txn", "compact", "quota", "move-leader")),
@@ -69,6 +71,7 @@ def commands_in(inputs: Iterable[Input]) -> list[Command]:
     reading: dict[Hashable, Cut] = {}
     writing: dict[Hashable, Cut] = {}
     instants: dict[float, int] = {}
+    faults: set[str] = set()
     up = None
     for position, (time, _, message, _) in enumerate(inputs):
         id, op = message.get("command"), message["op"]
@@ -79,13 +82,19 @@ def commands_in(inputs: Iterable[Input]) -> list[Command]:
             began = message["action"]["began"]
             id = "at", began
             writing.setdefault(id, Cut(instants.get(began, position), began if began in instants else time))
-        if id is None or id == up:
+        if id in (None, NO_COMMAND, up):
             continue
         start = reading.setdefault(id, Cut(position, time))
         if _asks_to_write(message):
             writing.setdefault(id, start)
+        if op in _CHANGE_NOTHING:
+            continue
+        if op == "end" and message["key"] not in faults:  # it clears up after a fault that was refused
+            continue
+        if "fault" in message:
+            faults.add(message["fault"]["key"])
         # The end of a command's own fault, as after `strike --for`, belongs to the time and is no further change.
-        if op in _CHANGE_NOTHING or (id in found and op != "action"):
+        if id in found and op != "action":
             continue
         found.setdefault(id, Command(writing.get(id, start), position, op)).last = position
         reading.clear()

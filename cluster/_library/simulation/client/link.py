@@ -23,6 +23,7 @@ from cluster._library.notices import notice
 from cluster._library.simulation import progress
 from cluster._library.simulation.client import clock
 from cluster._library.simulation.client.clock import Timer
+from cluster._library.simulation.commands import NO_COMMAND
 from cluster._world.in_process import IN_PROCESS
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, call_blocking, error_from
@@ -50,6 +51,16 @@ class Call:
 
 
 CALL: ContextVar[Call | None] = ContextVar("call", default=None)
+
+
+@contextmanager
+def as_no_command() -> Iterator[None]:
+    """Keeps the changes of this block from counting as a user's command, which an undo would take back."""
+    token = CALL.set(Call(0.0, id=NO_COMMAND))
+    try:
+        yield
+    finally:
+        CALL.reset(token)
 
 
 def open_call() -> Call | None:

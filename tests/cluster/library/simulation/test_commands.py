@@ -9,6 +9,7 @@ from cluster._library.simulation.server.simulation import Simulation
 
 UP = "0 up spec", "0 up start", "0.5 up action"
 MESSAGES = {"read": {"op": "send", "kind": "pod.list"}, "write": {"op": "send", "kind": "pod.create"}}
+MESSAGES |= {op: {"op": op, "key": "k", "fault": {"key": "k"}} for op in ("join", "keep", "end")}
 
 
 def log(*rows):
@@ -33,6 +34,8 @@ def cut_at(row, time):
         (["1 a poweroff", "1 a action", "1 b join", "1 b heal"], (2, 1), 1),
         (["1 a read", "2 a write", "3 a action 2", "3 a write", "4 a action 3", "4 b read"], (0, 1), 1),
         pytest.param(["1 a crash", "1 a action", "2 b write"], (0, 1), 1, id="a refused write"),
+        pytest.param(["1 a crash", "1 b join", "1 b end"], (0, 1), 1, id="a refused fault"),
+        pytest.param(["1 a keep", "1 b end"], (1, 1), 1, id="the end of a loop"),
         pytest.param(["1 a read", "2 b crash", "3 a write", "4 a action 3"], (2, 3), 1, id="kubectl edit"),
         pytest.param(["1 a crash", "1 a action", "2 b pause", "3 a restart", "4 - heal"], (2, 2), 1, id="--for"),
         pytest.param(["1 a write", "2 b crash", "2 b action", "3 a action 1"], (0, 1), 2, id="a slow answer"),
@@ -54,7 +57,7 @@ def test_only_the_known_operations_are_no_change():
     simulation = Simulation(0)
     simulation.world.close()
     quiet = {op for op in simulation.world.held.operations if not latest_commands(log(f"1 a {op}"))}
-    assert quiet == {"attend", "own", "release", "processes"}
+    assert quiet == {"attend", "end", "own", "release", "processes"}
 
 
 def test_a_time_never_parts_a_write_from_its_answer_in_that_instant():
