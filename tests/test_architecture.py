@@ -179,6 +179,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.chance": (),
     "cluster._base.ticks": (),
     "cluster._base.oom": (),
+    "cluster._base.expendable_thread": (),
+    "cluster._base.lifeline": (),
     "cluster._base.protobuf": (),
     "cluster._base.http2": (),
     "cluster._base.compiled": (),

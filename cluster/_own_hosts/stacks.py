@@ -23,6 +23,8 @@ class OwnCall:
     frame: FrameType
     is_in_capstan: bool
     """Whether it has called code of the world, which an exception at a random place would leave half done."""
+    is_importing: bool
+    """Whether it waits for the import of a library."""
 
     @property
     def place(self) -> str:
@@ -31,10 +33,11 @@ class OwnCall:
 
 def own_call(top: FrameType | None) -> OwnCall | None:
     """Returns None if the stack has no code of a user's host."""
-    is_in_capstan = False
+    is_in_capstan = is_importing = False
     for frame in _outwards(top):
         if isinstance(guard := frame.f_builtins.get(GUARD), Guard):
-            return OwnCall(guard, frame, is_in_capstan)
+            return OwnCall(guard, frame, is_in_capstan, is_importing)
+        is_importing |= frame.f_code.co_filename.startswith("<frozen importlib")
         if _package_of(frame) in _OUR_PACKAGES and frame.f_globals.get("__package__") != __package__:
             is_in_capstan = True
     return None

@@ -47,6 +47,8 @@ T = TypeVar("T")
 VARIABLE = "CAPSTAN_BLOCKED_AFTER"
 BLOCKED_AFTER = 5.0
 """Seconds for which a host may wait without `await`, unless the variable says otherwise."""
+_IMPORT_FACTOR = 2
+"""The import of a library may take so many times as long, since a large one is slow to come from the disk."""
 _PAUSE, _SHORT_PAUSE = 0.25, 0.02
 """Seconds between two looks: usually, and while a host seems to block."""
 _SHORT_PAUSES = 25
@@ -217,7 +219,8 @@ class _Watchdog:
             atexit.register(self._end_thread)
 
     def name_of(self, guard: Guard) -> str:
-        return self._boots[guard].name if guard in self._boots else ""
+        boot = self._boots.get(guard)
+        return boot.name if boot else ""
 
     def watch(self, guard: Guard, name: str, arguments: str, loop: asyncio.AbstractEventLoop) -> None:
         scope = self._scopes.get(loop)
@@ -227,9 +230,10 @@ class _Watchdog:
         self.add(guard, name, arguments, scope, loop)
 
     def add(self, guard: Guard, name: str, arguments: str, scope: _Scope, key: object = None) -> _Boot:
-        boot = self._boots[guard] = _Boot(name, arguments, scope, blocked_after())
+        boot = _Boot(name, arguments, scope, blocked_after())
         with self._lock:
             self._forget_closed()
+            self._boots[guard] = boot
             self._scopes[key or scope] = scope
             if self._limits.has_offenders:
                 self._short_pauses = _SHORT_PAUSES
@@ -238,12 +242,19 @@ class _Watchdog:
 
     def close(self, scope: _Scope) -> None:
         with self._lock:
-            del self._scopes[scope]
+            self._forget(scope)
             if not self._scopes:
                 self._end_thread()
 
     def _forget_closed(self) -> None:
-        self._scopes = {key: scope for key, scope in self._scopes.items() if not scope.is_closed()}
+        for key in [key for key, scope in self._scopes.items() if scope.is_closed()]:
+            self._forget(key)
+
+    def _forget(self, key: object) -> None:
+        """A boot leads back to its guard, so without this the weak keys would keep the whole world in memory."""
+        scope = self._scopes.pop(key)
+        for guard in [guard for guard, boot in self._boots.items() if boot.scope is scope]:
+            del self._boots[guard]
 
     # ── its thread ───────────────────────────────────────────────────────────────────────────────────────────
 
@@ -311,14 +322,14 @@ class _Watchdog:
         del tops[threading.get_ident()]  # a frame that held itself would be garbage that a simulation never collects
         for thread, top in tops.items():
             call = own_call(top)
-            if call is None or call.guard not in self._boots:
+            if call is None or (boot := self._boots.get(call.guard)) is None:
                 self._times.pop(thread, None)
-            elif self._has_blocked(thread, top, call, pause):
-                self._interrupt(thread, call.guard)
+            elif self._has_blocked(boot, thread, top, call, pause):
+                self._interrupt(boot, thread, call.guard)
 
-    def _has_blocked(self, thread: int, top: FrameType, call: OwnCall, pause: float) -> bool:
+    def _has_blocked(self, boot: _Boot, thread: int, top: FrameType, call: OwnCall, pause: float) -> bool:
         """Counts one look at a host that is running, and gives the verdict if its time is up."""
-        boot, before = self._boots[call.guard], self._times.pop(thread, None)
+        before = self._times.pop(thread, None)
         scope, progress = boot.scope, boot.scope.progress()
         if progress != scope.last_progress or is_in_debugger(top):
             scope.last_progress = progress
@@ -337,7 +348,8 @@ class _Watchdog:
         # Any edit of the file makes new code objects, though those of a function that is unchanged compare equal.
         code = call.frame.f_code
         site = (code, id(code), boot.arguments, call.place if stall.is_waiting else "")
-        if not self._limits.is_exceeded(stall, site, boot.seconds):
+        seconds = boot.seconds * _IMPORT_FACTOR if call.is_importing else boot.seconds
+        if not self._limits.is_exceeded(stall, site, seconds):
             return False
         self._limits.add_offence(site)
         self._short_pauses = _SHORT_PAUSES
@@ -346,8 +358,7 @@ class _Watchdog:
 
     # ── interrupting ─────────────────────────────────────────────────────────────────────────────────────────
 
-    def _interrupt(self, thread: int, guard: Guard) -> None:
-        boot = self._boots[guard]
+    def _interrupt(self, boot: _Boot, thread: int, guard: Guard) -> None:
         boot.attempts += 1
         if thread == threading.main_thread().ident and signal.getsignal(signal.SIGURG) == self._on_signal:
             self._due = guard
@@ -372,15 +383,17 @@ class _Watchdog:
 
     def _on_signal(self, number: int, top: FrameType | None) -> None:
         due, self._due, call = self._due, None, own_call(top)
-        if call is not None and call.guard is due and not call.is_in_capstan:
-            raise _stopping(call.guard, self._boots[call.guard])
+        if call is None or call.guard is not due or call.is_in_capstan:
+            return  # the thread has moved on, and the next look tries again
+        if boot := self._boots.get(call.guard):
+            raise _stopping(call.guard, boot)
 
     def _on_timer(self, number: int, top: FrameType | None) -> None:
         call = own_call(top)
-        if top is None or call is None or call.guard not in self._boots:
+        if top is None or call is None or (boot := self._boots.get(call.guard)) is None:
             return
-        if self._has_blocked(threading.get_ident(), top, call, 0.0):
-            raise _stopping(call.guard, self._boots[call.guard])
+        if self._has_blocked(boot, threading.get_ident(), top, call, 0.0):
+            raise _stopping(call.guard, boot)
 
 
 @cache
