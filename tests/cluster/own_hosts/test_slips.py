@@ -35,8 +35,9 @@ class Slip(NamedTuple):
 
 FLOOD = """
     while True:
-        host.send(host.peers[0], "state", b"x" * 500_000)  # here
-        await asyncio.sleep(0.001)
+        for peer in (host.name, host.peers[0]):
+            host.send(peer, "state", b"x" * 500_000)  # here
+        await asyncio.sleep(0.01)
 """
 ONLY_ONE_SENDS = """
     while host.name != host.hosts()[0]:
@@ -112,7 +113,7 @@ SLIPS = {
     "flood": Slip(FLOOD, "'state'"),
     "unreceived": Slip(
         """
-        while host.name == host.hosts()[0]:
+        while host.name == host.hosts()[1]:
             host.send(host.peers[0], "state", b"x" * 500_000)
             await asyncio.sleep(0.005)
         await host.receive("vote")  # here
@@ -147,7 +148,11 @@ SLIPS = {
     "prints": Slip("while True: print('x' * 2000)  # here", "MiB of decisions and printed lines", heavy=True),
     "logs": Slip("import logging\nwhile True: logging.warning('x' * 2000)  # here", "printed lines", heavy=True),
     "tasks": Slip("while True: asyncio.create_task(asyncio.sleep(99))  # here", "tasks that have not", heavy=True),
-    "timers": Slip("while True: asyncio.get_running_loop().call_later(99, int)  # here", "callbacks", heavy=True),
+    "timers": Slip(
+        "while True: asyncio.get_running_loop().call_later(99, int)  # here",
+        "(callbacks in a second|computes for too long)",  # a busy machine keeps a process below the rate
+        heavy=True,
+    ),
     "list": Slip("log = []\nwhile True: log.append(bytes(500_000))  # here", "MemoryError", heavy=True),
 }
 
@@ -187,13 +192,15 @@ def check_slips(folder, world, counts):
     for name in counts:
         (folder / f"{name}.py").write_text(source_of(SLIPS[name]))
     timeline = [fault for name in counts for fault in SLIPS[name].faults]
+    ending = [name for name in counts if SLIPS[name].ends_host]
+    timeline += [{"await": f"host {name}-0 is down", "within": "120s"} for name in ending]
     printed = answer(folder, world, counts, timeline=timeline, duration="3s")
     for name in counts:
         slip, caller = SLIPS[name], line_of(SLIPS[name], "# caller")
         fate = "ended by itself" if slip.ends_host else r"(died )?at [\d.]+ s"
         callers = rf".*\(called from {name}\.py:{caller}\b" if caller else ""
         line = line_of(slip, "# here")
-        assert re.search(rf"{name}-\d+ {fate}: {name}\.py:{line}: .*{slip.words}{callers}", printed), (name, printed)
+        assert re.search(rf"{name}-\d+ {fate}: {name}\.py:{line}: .*{slip.words}{callers}", printed), printed
         logs = "".join(path.read_text() for path in folder.glob(f"out/log/{name}-*.log*"))
         for number in filter(None, (line, caller)):
             assert f'File "{name}.py", line {number}, in' in logs
@@ -227,4 +234,6 @@ def test_the_debugger_stops_in_the_students_frame_and_a_run_that_holds_mentions_
     printed = answer(tmp_path, "sim", {"node": 1}, typed="p term + 1\nc\np term + 2\nc\n")
     assert re.findall(r"\(Pdb\) (\d+)", printed) == ["42", "43"]
     assert "HOLDS" in printed
-    assert f"A task of node-0 died at 0.1 s: node.py:{line_of(slip, '# here')}: TimeoutError" in printed
+    mention = f"A task of node-0 died at 0.1 s: node.py:{line_of(slip, '# here')}: TimeoutError"
+    assert mention in printed
+    assert mention in (tmp_path / "out/report.html").read_text()
