@@ -13,6 +13,7 @@ from contextlib import closing
 import pytest
 
 import capstan
+from cluster._experiments.scenario import files
 from cluster._library.simulation import progress
 from cluster._library.simulation.files import INPUTS, OTHER_OUTCOME, SETTINGS
 from cluster._world.proc.platform import can_fork_safely
@@ -136,6 +137,10 @@ def test_each_click_is_undone_alone(cluster):
         for left in (2, 1, 0):
             assert "undone: " in ui.ask("time", id="back")["result"]["text"]
             assert (len(texts(cluster)), len(ui.broken())) == (len(before) + left, left)
+            if left == 1:
+                ui.do("clients", on=False)  # the page has connected again
+                assert "saved as" in ui.ask("save", name="clicks")["result"]["text"]
+                assert [step.action for step in files.load(cluster.folder / "clicks.yaml").timeline] == ["pause"]
 
 
 @pytest.mark.parametrize("program", [Shell.attempt, kubectl])

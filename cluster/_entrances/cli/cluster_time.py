@@ -196,7 +196,7 @@ async def save_command(file: Path, cluster: str) -> int:
     async with _control(cluster) as control:
         text = await control.scenario(name, file.parent)
     try:
-        write_unmasked(file, text)
+        write_unmasked(file, text, cluster=folder(cluster))
     except OSError as error:
         why = "the file exists already" if isinstance(error, FileExistsError) else str(error.strerror)
         raise UsageError(why, place=str(file), remedy="choose a new file in a folder of yours") from None

@@ -34,6 +34,7 @@ from cluster._library.connection.component_logs import ComponentLog
 from cluster._library.connection.session import Session, folder
 from cluster._library.messages.gym_rules import refuse_bodies_in_gym
 from cluster._library.objects.pods import container_of, kubelet_of
+from cluster._library.simulation import progress
 from cluster._library.simulation.control import TimeControl
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
@@ -82,6 +83,8 @@ class Live:
                     words = ("federation", "up") if self.layout.members() else ("up",)
                     remedy = f"start it with `{clicks.command_line(self.name, *words)}`"
                     raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
+                while repetition := await progress.long_repetition(self.layout.root):
+                    self._blind(str(repetition))
                 async with Session.at(self.layout.root, observer=True, time="follows") as session:
                     await self._follow_timeline(session)
                     rpc = await session.rpc()
@@ -112,9 +115,12 @@ class Live:
         since = facts["other"]["since"] if facts and is_same_cluster else -math.inf
         self.picture.forget_events(since)
         self._logs.clear()
-        self.draft.clicks = [click for click in self.draft.clicks if click.time < since]
-        self.draft_changed()
         self.history.go_back(max(0.0, since) if facts else 0.0)
+        # An undo leaves the earlier clicks of its instant.
+        has_clicks = any(each.time == since for each in self.draft.clicks)
+        left = {(each.since, each.text) for each in await TimeControl(session).actions()} if has_clicks else set()
+        self.draft.clicks = [each for each in self.draft.clicks if each.time < since or (each.time, each.text) in left]
+        self.draft_changed()
 
     def _blind(self, why: str) -> None:
         now, picture = self.history.until if self._timeline else time.time(), self.picture

@@ -23,6 +23,7 @@ from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import nodes, placements
 from cluster._library.connection.context import LiveContext, SimulatedContext
+from cluster._library.connection.host_output import mask_secrets
 from cluster._library.connection.session import Session, folder, nearest
 from cluster._library.injection.custody import SharedCustody
 from cluster._library.lifecycle.subfolders import refuse_from_below
@@ -108,6 +109,7 @@ class RunningCluster:
     @classmethod
     async def simulated(cls, world: SimWorld, spec: ClusterSpec) -> Self:
         """Starts a cluster in a simulated world, and waits until it serves."""
+        mask_secrets(world, spec)
         cluster = cls(SimulatedContext(world, spec, world.seed))
         for placed in map(cluster.context.for_this_run, placements(cluster.spec)):
             await world.start(placed.name, placed.machine, placed.spec)

@@ -42,7 +42,7 @@ export function TimeControls() {
     <form onSubmit=${runUntil}><input id="time-until" name="condition" required disabled=${disabled} aria-label="Run until this condition holds"
       placeholder="Until: node worker-1 is NotReady" /></form>
     ${moment ? html`<button id="time-back" class="primary" disabled=${disabled} onClick=${() => control("back", moment)}>Go back to ${moment}</button>`
-      : button("undo", "Undo", () => control("back"), "Go back to the moment before the latest fault or write")}
+      : button("undo", "Undo", () => control("back"), "Go back to the moment before the latest click or command that has changed something")}
     ${time.other && html`${button("compare", "Compare", compare, "Compare with the outcome that was left behind")}
       ${button("redo", "Redo", () => control("redo"), "Return to the outcome that was left behind")}`}
     ${button("save", "Save", () => control("save"), "Write all faults and writes so far into a scenario file")}
