@@ -19,7 +19,8 @@ TRACEBACK = "traceback"
 """The event that has the `text` of the traceback of an exception that the user's code has not caught."""
 TASK_ENDED = "task-ended"
 """The event that has the `error` which has ended a task but not its host, and that error's `place`."""
-LOGGED = (PRINTED, TRACEBACK, TASK_ENDED)
+LOGGED = {PRINTED: "{text}", TRACEBACK: "{text}", TASK_ENDED: "a task has ended: {error}"}
+"""The line that each of these events gets in the host's log."""
 MOST_HOSTS = 200
 """Each is a process, and each machine of their own takes one of 255 addresses."""
 FIELDS = ("run", "at", "count", "args")

@@ -46,7 +46,7 @@ def mistake_of(error: BaseException, sources: Sources, otherwise: str) -> OwnCod
 
 def traceback_text(error: BaseException, sources: Sources) -> str:
     """Returns a traceback as Python prints it, but of the user's lines alone. It is "" if the error has passed none."""
-    parts = []
+    parts: list[str] = []
     cause: BaseException | None = error
     while cause is not None and len(parts) < _MOST_CAUSES and (calls := _calls(cause, sources)):
         cause = _first(cause)

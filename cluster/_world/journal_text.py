@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from cluster._base.added_hosts import PRINTED, TASK_ENDED, TRACEBACK
+from cluster._base.added_hosts import LOGGED, PRINTED, TASK_ENDED, TRACEBACK
 from cluster._world.decisions.values import DECISION, decision_of
 from cluster._world.decisions.words import sentence
 from cluster._world.journal import DELIVER, DROP, SEND, Record
@@ -73,9 +73,9 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     "bad-frame": (WARNING, "dropped a message: {reason}: {detail}"),
     "handler-failed": (ERROR, "a request failed by a bug: {kind}: {error}"),
     "role": (INFO, _role),
-    PRINTED: (INFO, "{text}"),
-    TRACEBACK: (ERROR, "{text}"),
-    TASK_ENDED: (WARNING, "a task has ended: {error}"),
+    PRINTED: (INFO, LOGGED[PRINTED]),
+    TRACEBACK: (ERROR, LOGGED[TRACEBACK]),
+    TASK_ENDED: (WARNING, LOGGED[TASK_ENDED]),
     DECISION: (INFO, lambda data: sentence(decision_of(data))),
     "lab": (INFO, "runs {code}"),
     "not-in-lab": (WARNING, "{error}"),

@@ -11,7 +11,6 @@ from cluster._experiments.history.run import Meta, Run
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION, decision_of
 from cluster._world.journal import JOURNAL_SPOOLING, Record
-from cluster._world.journal_text import describe
 
 
 class OwnDecision(NamedTuple):
@@ -50,7 +49,7 @@ def printed_lines(run: Run) -> dict[str, list[tuple[float, str]]]:
     """Returns each host's lines with their times."""
     lines: dict[str, list[tuple[float, str]]] = {}
     for time, _, host, _, event, data in JOURNAL_SPOOLING.select(run.records, LOGGED):
-        lines.setdefault(host, []).append((time, describe(event, data)))
+        lines.setdefault(host, []).append((time, LOGGED[event].format_map(data)))
     return lines
 
 

@@ -89,6 +89,17 @@ def test_a_task_that_dies_shows_however_much_is_printed(cell, capsys):
     assert f"{1000 - MOST_LINES} further lines" in text
 
 
+def test_a_password_among_the_arguments_is_not_shown(cell, capsys):
+    function = cell("async def run(host, password):\n    print('login', password)\n    int(password)")["run"]
+    add = {"node": {"run": function, "args": {"password": "marked-password"}}}
+    with capstan.Cluster.simulated(only="hosts", add=add) as cluster:
+        cluster.sleep(1)
+    text = capsys.readouterr().err
+    assert "login" in text
+    assert "ValueError" in text
+    assert "marked-password" not in text
+
+
 def test_a_cluster_in_another_process_refuses_a_function_with_the_remedy(cell):
     with pytest.raises(capstan.UsageError, match="save it in a file"):
         capstan.Cluster.up(only="hosts", add={"node": cell("async def run(host): ...")["run"]})
