@@ -105,7 +105,8 @@ def abandoning(work: Callable[[], T]) -> T:
     Raises OwnCodeError, and leaves that thread behind, if a host blocks in a call that cannot be interrupted there."""
     if threading.current_thread() is threading.main_thread():
         return work()
-    return ExpendableThread().submit(copy_context().run, work).result()
+    variables = copy_context()
+    return ExpendableThread().submit(lambda: variables.run(work)).result()
 
 
 def note_place(interruption: BaseException) -> None:
@@ -441,8 +442,8 @@ def _verdict(stall: Stall, place: str) -> OwnCodeError:
 def _stopping(guard: Guard, boot: _Boot) -> type[BaseException]:
     """Returns the class of the exception to raise in the host's code. Another thread can be sent only a class, so it is
     the constructor that ends the host: that runs in the host's own thread."""
-    error = boot.error
-    assert error is not None
+    assert boot.error is not None
+    error: OwnCodeError = boot.error
     if boot.is_interrupted:
         return asyncio.CancelledError  # a library that tries again after every Exception lets this one through
 
