@@ -7,6 +7,7 @@ The host ends as after any other mistake, and the run or the cluster goes on.
 - The watchdog changes nothing in a run until it ends a host.
 - A host ends even if it catches the exception, because its guard is stopped too.
 - No thread of the watchdog runs during a fork, or for long after the last watched event loop was closed.
+- A program gets its signals back after a run.
 
 For example, a host calls `queue.Queue().get()`. Look after look finds that call, while the simulated time stands still.
 After five seconds the watchdog sends the main thread a signal. The wait for the queue's lock returns to run the
@@ -103,8 +104,11 @@ def abandoning(work: Callable[[], T]) -> T:
     """Calls a function that runs the user's hosts. Outside the main thread, it gets a thread of its own.
 
     Raises OwnCodeError, and leaves that thread behind, if a host blocks in a call that cannot be interrupted there."""
-    if threading.current_thread() is threading.main_thread():
-        return work()
+    if _is_main_thread():
+        try:
+            return work()
+        finally:
+            _watchdog().return_signals()
     variables = copy_context()
     return ExpendableThread().submit(lambda: variables.run(work)).result()
 
@@ -125,6 +129,7 @@ class _Scope:
 
     def __init__(self) -> None:
         self.stalls = Stalls()
+        self.needs_signals = _is_main_thread()
         self.last_progress: Hashable = None
         self.guards: dict[str, Guard] = {}
         """The latest boot of each host."""
@@ -215,6 +220,8 @@ class _Watchdog:
         self._ending = threading.Event()
         self._due: Guard | None = None
         """The boot for which the main thread has been sent a signal."""
+        self._taken: dict[int, Any] = {}
+        """The earlier handlers of the signals that it uses."""
         if _HAS_THREADS:
             os.register_at_fork(before=self._suspend, after_in_parent=self._resume, after_in_child=self._resume)
             atexit.register(self._end_thread)
@@ -262,7 +269,7 @@ class _Watchdog:
     def _start_thread(self) -> None:
         if not _HAS_THREADS or not self._scopes:
             return
-        if threading.current_thread() is threading.main_thread():
+        if _is_main_thread() and self._needs_signals():
             self._take_signals()
         if self._thread is None:
             self._ending = threading.Event()
@@ -371,12 +378,28 @@ class _Watchdog:
         if boot.attempts == _ATTEMPTS:
             _abandon(thread, boot)
 
+    def _needs_signals(self) -> bool:
+        return any(scope.needs_signals for scope in self._scopes.values())
+
     def _take_signals(self) -> None:
         """Takes only signals for which the program has no use. SIGURG is ignored by default."""
-        if signal.getsignal(signal.SIGURG) in (signal.SIG_DFL, signal.SIG_IGN):
-            signal.signal(signal.SIGURG, self._on_signal)
-        if signal.getsignal(signal.SIGPROF) == signal.SIG_DFL:
-            signal.signal(signal.SIGPROF, self._on_timer)
+        for number, handler in ((signal.SIGURG, self._on_signal), (signal.SIGPROF, self._on_timer)):
+            if signal.getsignal(number) in (signal.SIG_DFL, signal.SIG_IGN):
+                self._taken[number] = signal.signal(number, handler)
+
+    def return_signals(self) -> None:
+        """Leaves the program's signals as they were, if no host is left in the main thread. That thread calls it."""
+        with self._lock:
+            self._forget_closed()
+            if not self._taken or self._needs_signals():
+                return
+            self._end_thread()  # it stops the timer, whose signal would end the process by default
+            while self._taken:
+                number, earlier = self._taken.popitem()
+                if signal.getsignal(number) in (self._on_signal, self._on_timer):
+                    signal.signal(number, signal.SIG_IGN)  # this discards a signal that is pending
+                    signal.signal(number, earlier)
+            self._start_thread()
 
     def _set_timer(self, seconds: float) -> None:
         if signal.getsignal(signal.SIGPROF) == self._on_timer:
@@ -400,6 +423,10 @@ class _Watchdog:
 @cache
 def _watchdog() -> _Watchdog:
     return _Watchdog()
+
+
+def _is_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
 
 
 class _ThreadTimes(NamedTuple):
