@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +16,7 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.kinds import KINDS, Kind
-from cluster._kubernetes.api.meta import Object, condition, generation_of, name_of, timestamp, uid_of
+from cluster._kubernetes.api.meta import Object, condition, generation_of, name_of, parse_time, timestamp, uid_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers import controller_revisions
 from cluster._kubernetes.controllers import rollout as rules
@@ -26,6 +26,7 @@ from cluster._world.decisions.values import subject_of
 
 SCALABLE = tuple(kind.kind for kind in KINDS.values() if kind.scale)
 ROLLED = ("Deployment", "DaemonSet", "StatefulSet")
+_RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 
 @click.command("scale")
@@ -281,12 +282,20 @@ async def _resume(client: Client, target: ResourceTarget, obj: Object, flags: An
     return await _pause(client, target, obj, flags, paused=False)
 
 
+def _restart_stamp(obj: Object, now: float) -> str:
+    """The time is the cluster's, which may stand still. A stamp that the template has already would restart nothing."""
+    earlier = obj["spec"]["template"].get("metadata", {}).get("annotations", {}).get(_RESTARTED_AT, "")
+    with suppress(ValueError):
+        now = max(now, parse_time(earlier) + 1)
+    return timestamp(now)
+
+
 async def _restart(client: Client, target: ResourceTarget, obj: Object, flags: Any) -> int:
     if obj["spec"].get("paused"):
         raise UsageError(
             "can't restart a paused deployment", place=_reference(target), remedy="`rollout resume` it first", status=1
         )
-    stamp = {"kubectl.kubernetes.io/restartedAt": timestamp(time.time())}
+    stamp = {_RESTARTED_AT: _restart_stamp(obj, client.rpc.host.clock.now())}
     patch = {"spec": {"template": {"metadata": {"annotations": stamp}}}}
     await client.patch(target.kind.kind, target.name, patch, namespace=obj["metadata"]["namespace"])
     print(f"{_reference(target)} restarted")
