@@ -1,5 +1,6 @@
 """Sequences of commands with undos between them, and the scenarios that they save (`tests/proc/sequences`)."""
 
+import json
 import shutil
 
 import pytest
@@ -66,3 +67,21 @@ def test_a_drain_of_kubectl_is_saved_with_its_own_worker(with_masters):
     assert [step.action for step in steps] == ["patch", "evict"]
     assert [target.text for target in steps[1].args["targets"]] == ["pods:default/app=web on worker-1"]
     assert left_out == []
+
+
+def test_each_restart_of_a_rollout_has_a_new_stamp_of_the_stopped_clock(with_masters):
+    cluster = with_masters(1)
+    cluster.begin_anew()
+    stamps = []
+    for _ in range(2):
+        cluster.run("rollout restart deployment/web")
+        template = json.loads(cluster.run("get deployment web -o json"))["spec"]["template"]
+        stamps += template["metadata"]["annotations"].values()
+    assert stamps == ["2026-01-01T00:00:01Z", "2026-01-01T00:00:02Z"]
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("fault", ["poweroff master-0", "pause master-0", "isolate master-0", "pause store-0"])
+def test_a_saved_write_finds_a_working_apiserver_as_its_command_did(with_masters, fault):
+    steps, left_out = saved_after(with_masters(3), fault, "time step 1s", "create configmap late --from-literal a=b")
+    assert (steps[-1].action, left_out) == ("apply", [])

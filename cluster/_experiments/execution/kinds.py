@@ -28,7 +28,9 @@ async def kind_named(client: Client, word: str) -> Kind:
         return lookup(word)
     except UsageError:
         definitions = (await client.list("CustomResourceDefinition"))["items"]
-    return lookup(word, index_by_name([*KINDS.values(), *custom_kinds(definitions)]))
+    custom = custom_kinds(definitions)
+    with_groups = {kind.key.lower(): kind for kind in custom}  # a saved scenario names a kind as widget.example.com
+    return lookup(word, with_groups | index_by_name([*KINDS.values(), *custom]))
 
 
 async def defined_kind(client: Client, obj: Mapping[str, Any]) -> Kind:

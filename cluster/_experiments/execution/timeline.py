@@ -15,6 +15,7 @@ from typing import Any, Literal
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution import injector
 from cluster._experiments.execution.answers import answers_so_far, await_answers
+from cluster._experiments.execution.apiserver_choice import avoid_silent_apiservers, writes_objects
 from cluster._experiments.execution.await_tracker import AwaitTracker
 from cluster._experiments.execution.conditions import ConditionEvaluator
 from cluster._experiments.execution.context import RunContext
@@ -305,6 +306,9 @@ class Timeline:
         if action.group not in NON_FAULT_GROUPS:
             await self.conditions.record_baseline(self._changes)
         try:
+            # A hunt's entries may miss, and their writes are meant to meet its faults.
+            if writes_objects(step) and id(step) not in self._may_miss:
+                await avoid_silent_apiservers(self.context.in_cluster(step.cluster))
             result = await self._act(act)
         except UsageError as problem:
             place = "" if problem.place == step.place else problem.place

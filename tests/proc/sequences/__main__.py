@@ -6,6 +6,7 @@ import tempfile
 from pathlib import Path
 
 from tests.proc.sequences.playing import clusters_in, play
+from tests.proc.sequences.recipes import all_recipes
 
 
 def main():
@@ -28,6 +29,12 @@ def main():
     leaving = sum(bool(result.left_out) for result in results)
     print(f"{undone} of {len(results)} sequences equal the ones without their undone commands")
     print(f"{saved} of {len(results)} saved scenarios end the same; {leaving} name something as left out")
+    whole = [result for result in results if not result.left_out]
+    placed = sum(result.is_placed_alike for result in whole)
+    print(f"{placed} of the {len(whole)} that leave nothing out also have their pods on the same nodes")
+    changed = {name for result in results for name in result.changed}
+    if idle := sorted({name for name, _ in all_recipes(with_kubectl=True)} - changed):
+        print(f"these have never changed the cluster: {', '.join(idle)}")
     return 0 if undone == saved == len(results) else 1
 
 

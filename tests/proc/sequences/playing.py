@@ -31,6 +31,7 @@ from tests.subnets import free_subnet
 _BEGINNING = "1s"
 _SETTLING = "3.3s"
 """No fault of a recipe ends at about that time after its command."""
+_MOST_SHOWN = 5
 _LEFT_OUT = "This file leaves out: "
 
 
@@ -74,6 +75,10 @@ class Cluster:
             shutil.rmtree(folder)
 
 
+def _up(masters):
+    return "up --world sim --masters 1" if masters == 1 else f"up --world sim --masters {masters} --cloud"
+
+
 @contextmanager
 def cluster_in(folder, masters):
     folder.mkdir()
@@ -82,7 +87,7 @@ def cluster_in(folder, masters):
     cluster = Cluster(folder)
     with free_subnet() as subnet:
         try:
-            cluster.run(f"up --world sim --masters {masters} --subnet {subnet}")
+            cluster.run(f"{_up(masters)} --subnet {subnet}")
             for line in ("time stop", "time step 1s", "time back --at 300ms", "apply -f start.yaml", "time step 1s"):
                 cluster.run(line)
             if shutil.which("kubectl"):
@@ -108,7 +113,7 @@ def clusters_in(folder):
 
 @dataclass
 class Result:
-    """`typed` has all lines of the sequence, and `changed` the names of the recipes that have changed the cluster."""
+    """`typed` has all lines of the sequence, and `changed` the recipes whose last line has made a change."""
 
     seed: int
     typed: list = field(default_factory=list)
@@ -116,6 +121,7 @@ class Result:
     left_out: list = field(default_factory=list)
     of_undo: list = field(default_factory=list)
     of_saving: list = field(default_factory=list)
+    is_placed_alike: bool = False
 
     def __str__(self):
         lines = [f"seed {self.seed}", *(f"  $ {line}" for line in self.typed)]
@@ -129,10 +135,10 @@ def play(seed, with_masters):
     rng, result = Random(seed), Result(seed)
     known = recipes.all_recipes(with_kubectl=bool(shutil.which("kubectl")))
     last = known[seed % len(known)]
-    masters = 3 if last[0] in recipes.WITH_THREE_MASTERS or rng.random() < 0.15 else 1
-    possible = [each for each in known if masters == 3 or each[0] not in recipes.WITH_THREE_MASTERS]
+    masters = 3 if recipes.needs_three_masters(last[0]) or rng.random() < 0.15 else 1
+    possible = [each for each in known if masters == 3 or not recipes.needs_three_masters(each[0])]
     cluster = with_masters(masters)
-    result.typed.append(f"up --world sim --masters {masters}")
+    result.typed.append(_up(masters))
     chosen = [*rng.choices(possible, k=4), last]
     for check, found in ((partial(_check_undos, chosen, rng), result.of_undo), (check_saving, result.of_saving)):
         try:
@@ -154,7 +160,8 @@ def _check_undos(chosen, rng, cluster, result):
         {**states.exactly(undone), "time log": log},
         {**states.exactly(states.of_cluster(cluster.layout)), "time log": cluster.log()},
     )
-    result.of_undo += [f"{name}: {pair[0]} after the undos, but {pair[1]}" for name, pair in found.items()]
+    latest = list(found.items())[-_MOST_SHOWN:]  # one early difference makes most objects differ
+    result.of_undo += [f"{name}: {pair[0]} after the undos, but {pair[1]}" for name, pair in latest]
 
 
 def _play_with_undos(cluster, chosen, rng, result):
@@ -169,7 +176,6 @@ def _play_with_undos(cluster, chosen, rng, result):
             result.typed.append(line + (f"  # status {status}: {err.partition(chr(10))[0]:.200}" if status else ""))
             if has_changed:
                 changes.append(len(kept))
-                result.changed.add(name)
             elif status == 0 and not line.startswith(("time ", "heal")) and not _says_unchanged(out):
                 result.of_undo.append(f"`time log` lacks {line}")
             kept.append(line)
@@ -177,6 +183,8 @@ def _play_with_undos(cluster, chosen, rng, result):
                 kept.append(f"time step {rng.choice(('20ms', '400ms'))}")
                 result.typed.append(kept[-1])
                 cluster.run(kept[-1])
+        if has_changed:
+            result.changed.add(name)
         for _ in range(rng.choice((1, 1, 2)) if number in undos_after else 0):
             if changes:
                 result.typed.append("time back")
@@ -206,7 +214,9 @@ def check_saving(cluster, result):
     result.left_out = [line.removeprefix(_LEFT_OUT).removesuffix(".") for line in comments if _LEFT_OUT in line]
     result.of_saving += [f"the terminal does not name {text}" for text in result.left_out if text not in err]
     saved, failures = _run_until(files.load(file), cluster.time()["time"])
-    found = states.differences(states.in_effect(states.of_cluster(cluster.layout)), states.in_effect(saved))
+    present = states.of_cluster(cluster.layout)
+    result.is_placed_alike = states.placement(present) == states.placement(saved)
+    found = states.differences(states.in_effect(present), states.in_effect(saved))
     for name, (own, other) in found.items():
         if not any(_may_affect(text, name) for text in result.left_out):
             result.of_saving.append(f"{name}: {own}, but {other} in the run")
@@ -233,7 +243,10 @@ def _run_until(scenario, moment):
         running = asyncio.create_task(runner.run())
         await asyncio.wait([running, asyncio.create_task(begun.wait())], return_when=asyncio.FIRST_COMPLETED)
         await asyncio.sleep(moment)
-        return await states.of_run(runner.context), _failures(runner.log)
+        found = await states.of_run(runner.context), _failures(runner.log)
+        running.cancel()
+        await asyncio.wait([running])
+        return found
 
     def note_phase(runner, begun):
         if "timeline" in runner.log.phases:

@@ -125,17 +125,20 @@ COMMANDS: dict[str, list[Recipe]] = {
         lambda d: [f"node remove {d.worker()}"],
         _after("node remove {}", "node add {}", Draw.worker),
     ],
-    "apply": [lambda d: ["apply -f shop.yaml", "apply -f shop-2.yaml"]],
+    "apply": [
+        lambda d: ["apply -f shop.yaml", "apply -f shop-2.yaml"],
+        lambda d: ["apply -f widget.yaml", d.pick("label widget one a=b", "delete widget one --no-wait")],
+    ],
     "create": [
         _one(lambda d: f"create deployment {d.name('app')} --image nginx --replicas {d.pick(1, 2)}"),
         _one(lambda d: f"create {d.pick('configmap', 'secret generic')} {d.name('settings')} --from-literal a=b"),
         _one(lambda d: f"create namespace {d.name('space')}"),
     ],
     "delete": [
-        _one(lambda d: f"delete pod {d.pod()} --wait=false{d.pick('', ' --force --grace-period 0')}"),
-        _one(lambda d: f"delete {d.pick('deployment web', 'statefulset db', 'pods -l app=web')} --wait=false"),
-        lambda d: ["delete deployment web --cascade orphan --wait=false"],
-        lambda d: ["delete lease kube-scheduler -n kube-system --wait=false"],
+        _one(lambda d: f"delete pod {d.pod()} --no-wait{d.pick('', ' --force --grace-period 0')}"),
+        _one(lambda d: f"delete {d.pick('deployment web', 'statefulset db', 'pods -l app=web')} --no-wait"),
+        lambda d: ["delete deployment web --cascade orphan --no-wait"],
+        lambda d: ["delete lease kube-scheduler -n kube-system --no-wait"],
     ],
     "scale": [_one(lambda d: f"scale {d.pick('deployment/web', 'statefulset/db')} --replicas {d.pick(0, 2, 3, 4)}")],
     "label": [
@@ -216,7 +219,8 @@ STRIKES: dict[str, list[Recipe]] = {
     "clockDrift": [_strike(lambda d: {"clockDrift": {"targets": d.machine(), "rate": 1.1}})],
     "clockStrobe": [_strike(lambda d: {"clockStrobe": {"targets": d.machine(), "by": "1s"}})],
     "disk": [_strike(lambda d: {"disk": {"targets": d.member(), "way": "slow", "by": "5ms"}})],
-    "loseUnsynced": [_strike(lambda d: {"loseUnsynced": {"targets": "follower:store", "restart": "100ms"}})],
+    # Whether a member of the store would halt after it depends on single messages, which a scenario does not repeat.
+    "loseUnsynced": [_strike(lambda d: {"loseUnsynced": {"targets": "one of kind:kubelet", "restart": "100ms"}})],
     "grow": [_once(lambda d: {"grow": 1})],
     "shrink": [_once(lambda d: {"shrink": "follower:store"})],
     "replaceMember": [_once(lambda d: {"replaceMember": "one of members"})],
@@ -249,10 +253,11 @@ KUBECTL: list[Recipe] = [
 ]
 """These are drawn if kubectl is installed."""
 
-WITH_THREE_MASTERS = (
+_WITH_THREE_MASTERS = (
     *("cap", "store move-leader", "store member remove", "store member replace"),
-    *(f"strike {name}" for name in ("shrink", "replaceMember", "moveLeader", "loseUnsynced")),
+    *(f"strike {name}" for name in ("shrink", "replaceMember", "moveLeader", "cloud")),
 )
+"""The cluster with three masters also has a cloud."""
 
 
 def _because(reason, names):
@@ -316,11 +321,15 @@ def all_commands(group=cli, path=()):
             yield " ".join((*path, name))
 
 
+def needs_three_masters(name):
+    return name.partition("/")[0] in _WITH_THREE_MASTERS
+
+
 def all_recipes(with_kubectl):
-    """Returns each recipe with the name of its command."""
+    """Returns each recipe with a name, which is that of its command and its number, such as `strike kill/0`."""
     tables = {**COMMANDS, **{f"strike {name}": recipes for name, recipes in STRIKES.items()}}
     tables["kubectl"] = KUBECTL if with_kubectl else []
-    return [(name, recipe) for name, recipes in tables.items() for recipe in recipes]
+    return [(f"{name}/{at}", recipe) for name, recipes in tables.items() for at, recipe in enumerate(recipes)]
 
 
 def _workload(kind, name, replicas, container=None, labels=None, **spec):
@@ -338,6 +347,19 @@ def _workload(kind, name, replicas, container=None, labels=None, **spec):
     }
 
 
+_WIDGETS = {
+    "apiVersion": "apiextensions.k8s.io/v1",
+    "kind": "CustomResourceDefinition",
+    "metadata": {"name": "widgets.example.com"},
+    "spec": {
+        "group": "example.com",
+        "scope": "Namespaced",
+        "names": {"plural": "widgets", "kind": "Widget"},
+        "versions": [
+            {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+        ],
+    },
+}
 FILES = {
     "start.yaml": [_workload("Deployment", "web", 3), _workload("StatefulSet", "db", 1, serviceName="db")],
     "shop.yaml": [
@@ -345,6 +367,7 @@ FILES = {
         _config_map("shop", a="1", b="2"),
     ],
     "shop-2.yaml": [_workload("Deployment", "shop", 2), _config_map("shop", a="3")],
+    "widget.yaml": [_WIDGETS, {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "one"}}],
     "small.yaml": [
         {
             "capstan": 1,

@@ -10,7 +10,7 @@ from cluster._library.explanation.simulated_evidence import evidence_of_simulati
 from cluster._world.held_faults.listing import faults_in
 from cluster._world.proc.supervisor.control_protocol import STATES, call_blocking
 
-_WRITTEN_KINDS = ("Deployment", "StatefulSet", "ConfigMap", "Secret", "Namespace", "Node")
+_WRITTEN_KINDS = ("Deployment", "StatefulSet", "ConfigMap", "Secret", "Namespace", "Node", "Widget")
 _OF_THIS_CLUSTER = re.compile(r"last-applied|deployment\.kubernetes\.io/|capstan\.io/|node\.kubernetes\.io/")
 _OF_THIS_FAULT = ("id", "partOf", "since", "expires", "hit", "passed", "parts", "attended", "owner")
 _DRAWN = re.compile(r"(-[a-z0-9]{6,10})-[a-z0-9]{5}$")
@@ -27,7 +27,7 @@ class State:
 
 def _objects(evidence):
     read = evidence.objects(evidence.now, None)
-    return {kind: list(read(kind)) for kind in KINDS}
+    return {kind: list(read(kind)) for kind in (*KINDS, "Widget")}
 
 
 def of_cluster(layout):
@@ -60,12 +60,19 @@ def in_effect(state):
             if obj["metadata"]["name"] != "kube-root-ca.crt" and obj["metadata"].get("namespace") != "kube-system":
                 parts[f"{kind.lower()}/{obj['metadata']['name']}"] = _as_written(obj)
     for pod in state.objects["Pod"]:
-        name = pod["metadata"]["labels"].get("app") or pod["metadata"]["name"]
-        parts.setdefault(f"pods/{name}", Counter())[_pod(pod)] += 1
+        parts.setdefault(f"pods/{_workload_of(pod)}", Counter())[_pod(pod)] += 1
     for row in state.faults:
         fields = {name: _ends(value) for name, value in row.items() if name not in _OF_THIS_FAULT}
         parts.setdefault(f"fault/{row['type']} {' '.join(fields['src'] + fields['dst'])}", []).append(fields)
     return parts
+
+
+def placement(state):
+    return Counter((_workload_of(pod), pod["spec"].get("nodeName")) for pod in state.objects["Pod"])
+
+
+def _workload_of(pod):
+    return pod["metadata"]["labels"].get("app") or pod["metadata"]["name"]
 
 
 def _as_written(obj):
