@@ -66,11 +66,12 @@ def undo_each(shell, *commands):
     """Gives the commands, and expects each undo to lead to the state before one of them."""
     before = []
     for command in commands:
-        before.append(state(shell))
+        before.append((state(shell), shell.control("time")["digest"]))
         shell.run(*command.split()) if isinstance(command, str) else command()
     while before:
         assert "undone: " in shell.run("time", "back")
-        assert state(shell) == before.pop()
+        digest = shell.control("time")["digest"]
+        assert (state(shell), digest) == before.pop()
 
 
 def test_each_command_of_one_instant_is_undone_alone(cluster):
@@ -93,6 +94,7 @@ def test_what_was_refused_or_has_happened_by_itself_is_no_command(cluster):
 def test_a_run_of_kubectl_is_undone_as_a_whole(cluster):
     (cluster.folder / "maps.yaml").write_text(TWO_MAPS.replace("NAME", "map"))
     words = ("apply", "-f", cluster.folder / "maps.yaml"), ("drain", "worker-0", "--ignore-daemonsets")
+    words += (("annotate", "node", "worker-1", "note=1"),)
     undo_each(cluster, *(lambda each=each: kubectl(cluster, *each).check_returncode() for each in words))
 
 

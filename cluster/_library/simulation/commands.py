@@ -146,4 +146,4 @@ def cut_before(inputs: Iterable[Input], time: float) -> Cut:
 
 def has_begun_before(entry: Input, time: float) -> bool:
     """Returns whether the input notes an action that was under way at that time."""
-    return entry.message["op"] == "action" and entry.message["action"]["since"] < time - _ROUNDING
+    return entry.message["op"] == "action" and float(entry.message["action"]["since"]) < time - _ROUNDING

@@ -136,6 +136,7 @@ class _Handlers:
         """Returns a new one for each request of other programs."""
         run = _Run(Call(self._server.simulation.now), self._server.pace.stops)
         if session := http.headers.get("kubectl-session"):
+            run = self._commands.pop(http.connection, run)  # kubectl asks for /version without the header
             run = self._runs[session] = self._runs.pop(session, run)
         if len(self._runs) > _MOST_RUNS:
             del self._runs[next(iter(self._runs))]
@@ -145,12 +146,12 @@ class _Handlers:
         """Returns the command that the request is a part of, or None for another program's read."""
         if "kubectl-session" in http.headers:
             return run.call
-        is_helm = http.headers.get("user-agent", "").startswith("Helm/")
-        if not is_helm and http.method not in _VERBS:
+        is_one_run = http.headers.get("user-agent", "").lower().startswith(("helm/", "kubectl/"))
+        if not is_one_run and http.method not in _VERBS:
             return None
         known = self._commands.pop(http.connection, run)
         has_user_acted = known.stops != run.stops or known.call.id != self._server.simulation.last_command
-        self._commands[http.connection] = command = run if has_user_acted and not is_helm else known
+        self._commands[http.connection] = command = run if has_user_acted and not is_one_run else known
         if len(self._commands) > _MOST_RUNS:
             del self._commands[next(iter(self._commands))]
         return command.call

@@ -139,7 +139,7 @@ class Process:
         timeline, now = self._timeline, self._timeline.simulation.now
         timeline.write_inputs()
         digest = timeline.recorder.digest()
-        present = {"end": now, "inputs": timeline.position, "digest": digest, "loaded": timeline.loaded}
+        present: Message = {"end": now, "inputs": timeline.position, "digest": digest, "loaded": timeline.loaded}
         if request["op"] == "back":
             since, position = float(request["to"]), int(request["position"])
             if not 0 <= since <= now:
