@@ -5,7 +5,7 @@
     history.msgpack      operations of the clients
     journal.msgpack      messages and events of the hosts
     events.msgpack       changes that the observers saw
-    secrets.json         the secret values that the msgpack files have, if any, so that their readers can mask them
+    secrets.json         secret values in the msgpack files that the scenario does not name, so that readers mask them
     verdict.json         results of the checks
     log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
     log/clients/         CLIENT.log, the standard error of each own client, in the same form
@@ -130,7 +130,7 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     for name, member in run.members.items():
         _write_observed(directory / _MEMBERS / name, member, mode)
     if isinstance(run.secrets, Secrets):
-        _write_quoted(directory, run.secrets)
+        _write_quoted(directory, run, run.secrets)
         _make_logs_private(directory)
     if verdict is not None:
         _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
@@ -182,28 +182,33 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         masked_scenario=data.get("maskedScenario", ""),
     )
     # The journal is never masked, and earlier releases masked less of the rest.
-    secrets = _secrets_of(run, directory)
+    secrets = _secrets_of(run)
+    if (directory / QUOTED).exists():
+        secrets.add_values(map(str, _read_json(directory / QUOTED).get("values", ())))
     return secrets.in_run(run), _verdict(directory / VERDICT, secrets)
 
 
-def _secrets_of(run: Run, directory: Path) -> Secrets:
+def _secrets_of(run: Run) -> Secrets:
+    """Returns the values that the record itself shows to be secret."""
     secrets = Secrets.of_text(run.scenario)
-    if (directory / QUOTED).exists():
-        secrets.add_values(map(str, _read_json(directory / QUOTED).get("values", ())))
     if secrets or run.meta.has_secrets:  # the pods have the names that stay readable
         pods = EVENT_SPOOLING.select(run.events, ("Pod",))
         secrets.add_objects("Pod", (event.object for event in pods if event.type == "ADDED"))
     return secrets
 
 
-def _write_quoted(directory: Path, secrets: Secrets) -> None:
-    """Lists the secret values that the raw records have. The scenario's text lacks those of its manifests and of a
-    running cluster. Other values are left out, so that the folder holds no secret that it did not hold anyway."""
+def _write_quoted(directory: Path, run: Run, secrets: Secrets) -> None:
+    """Lists the values in the raw records that only a manifest or a running cluster has shown to be secret.
+
+    Other values are left out, so that the folder holds no secret that it did not hold anyway."""
     quoted: set[str] = set()
     for path in (*directory.glob("*.msgpack"), *directory.glob(f"{_MEMBERS}/*/{EVENTS}")):
         if path.stat().st_size:
             with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
                 quoted |= secrets.values_in(data.find)
+    if quoted:
+        known = _secrets_of(run)
+        quoted = {value for value in quoted if secrets.in_text(value) != known.in_text(value)}
     if quoted:
         _write_text(directory / QUOTED, json.dumps({"values": sorted(quoted)}, indent=1) + "\n", PRIVATE)
 
