@@ -1180,6 +1180,7 @@ KNOW_ACTIONS = (
     "cluster._experiments.scenario",
     "cluster._experiments.execution.nemesis",
     "cluster._experiments.history.fault_table",
+    "cluster._library.simulation.entries",
     "cluster._legacy",
 )
 """These define the actions, or read and write the files that name them."""

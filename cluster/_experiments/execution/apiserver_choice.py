@@ -12,11 +12,11 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Step
 from cluster._world.ruleset import RuleSet
 
-_OTHER_WRITERS = ("cordon", "drain", "evict", "leave")
-
 
 def writes_objects(step: Step) -> bool:
-    return ACTIONS[step.action].group == "objects" or step.action in _OTHER_WRITERS
+    spec = ACTIONS[step.action]
+    changes_nodes_or_pods = spec.needs_workers and (spec.is_slow or spec.is_stored)
+    return spec.group == "objects" or changes_nodes_or_pods
 
 
 async def avoid_silent_apiservers(context: RunContext) -> None:

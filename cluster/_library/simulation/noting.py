@@ -122,7 +122,9 @@ def _only_lets_pods_go(step: Step, result: ActionResult) -> bool:
     if not ACTIONS[step.action].ends or not all(name.startswith(POD) for name in result.targets):
         return False
     released = {name for name, _, hit, _ in result.hits if hit}
-    return step.action == "resume" or (released == set(result.targets) and step.args.get("disk") != "wipe")
+    return ACTIONS[step.action].ends == "paused" or (
+        released == set(result.targets) and step.args.get("disk") != "wipe"
+    )
 
 
 async def _faults_in_force(world: World) -> set[str]:
