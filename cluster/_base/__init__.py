@@ -16,6 +16,7 @@ protobuf                        writes the wire format of Protocol Buffers
 durable, trees                  write files, and sync whole trees, so that they survive a loss of power
 listing                         lists folders without the files that macOS leaves in them
 expendable_thread, lifeline     a thread that can be left behind when it blocks; ends a worker with its command
+user_sources                    remembers which versions of the user's files a process has run
 framing, spool                  records with checksums; sequences too long for memory
 state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
 state_search                    finds a cluster and its images from a subfolder
