@@ -12,6 +12,7 @@ checkpoints     frozen copies of the process, from which a repetition can begin
 control_server  the control socket, and the turns in which time passes
 api_ports       the ports for kubectl
 gateway         HTTPS on those ports
+http_writes     reads the details of a write from its request
 taps            copies of messages for their readers
 process         serves one timeline after the other
 """

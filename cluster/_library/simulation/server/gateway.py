@@ -42,6 +42,7 @@ from cluster._library.simulation import writes
 from cluster._library.simulation.client.link import Call
 from cluster._library.simulation.files import Endpoint, Settings
 from cluster._library.simulation.server.control_server import ControlServer
+from cluster._library.simulation.server.http_writes import with_http
 from cluster._world.proc.supervisor.control_protocol import Message
 
 _WAITING_COMMANDS = ("kubectl delete", "kubectl wait", "kubectl rollout status", "kubectl replace", "kubectl run")
@@ -245,7 +246,7 @@ def _write(http: HttpRequest, head: Mapping[str, Any], answer: HttpResponse) -> 
     except StatusError:
         result = None
     write = writes.Write(_VERBS[http.method], kind, namespace, name, subresource, result)
-    return writes.with_http(write, http, answer.status)
+    return with_http(write, http, answer.status)
 
 
 def _long_answer(head: Mapping[str, Any], exchange: _Exchange, http: HttpRequest) -> HttpAnswer:
