@@ -132,7 +132,7 @@ class Page:
 
     async def _operate(self, operation: str, data: Mapping[str, Any]) -> Any:
         body = replace(parse(Body, data, place="request"), cluster=NAME, run="")
-        if operation not in ("open", "lesson") and self._player is not None:
+        if operation not in ("open", "lesson") and self._started:
             await self._is_open.wait()
         if operation in self._own:
             return await self._own[operation](body)
@@ -169,7 +169,7 @@ class Page:
             return {"code": moment.code()}
         await self._start_anew(moment, shows_commands=True)
         if not body.text:
-            self.player.run(1.0)
+            await self.player.run(1.0)
         if body.text and moment.release != self._release:
             self._warning = f"This link is from another release ({moment.release:.40}), so it may play differently."
         if body.text and (await self.player.moment()).digest != moment.digest:
@@ -183,12 +183,12 @@ class Page:
             moments.check_file_name(name)
         self._write(body.text)
         await self._start_anew(Moment(files=body.entry))
-        self.player.run(1.0)
+        await self.player.run(1.0)
 
     async def _begin_lesson(self, body: Body) -> None:
         await self._start_anew(Moment(lessons.options_of(body.id), self._files()))
         self._spawn(self._teach(body.id))
-        self.player.run(1.0)
+        await self.player.run(1.0)
 
     async def _teach(self, name: str) -> None:
         try:
@@ -233,7 +233,7 @@ class Page:
     async def _up(self, options: list[str]) -> int:
         await self._start_anew(Moment(tuple(options), self._files()))
         player = self.player
-        player.run(1.0)
+        await player.run(1.0)
         if player.boot_error is None:
             self._write(f"cluster {NAME!r} is up: simulated with seed {player.seed}\n")
             return 0

@@ -270,9 +270,11 @@ class Player:
         finally:
             lesson.is_over = True
 
-    def run(self, speed: float) -> None:
-        self.pace.run(time.monotonic(), self.now, speed)
-        self.server.release()
+    async def run(self, speed: float) -> None:
+        # An input that was typed during the start waits for the time to rest, and would wait for ever once it runs.
+        async with self._turn:
+            self.pace.run(time.monotonic(), self.now, speed)
+            self.server.release()
 
     async def close(self) -> None:
         for name in self.files:

@@ -71,7 +71,7 @@ function withoutLink() {
 // They are counted and not timed, so that a laptop may sleep.
 const MOST_SILENCE = 20;
 const UNKNOWN_LINE = `Python has not answered for ${MOST_SILENCE} s, and a browser cannot see in which line it is. `
-  + "Look in your code for one call that never returns, such as sum() of an endless iterator.";
+  + "Look in your code for one call that never returns, such as sum() of a huge range.";
 
 const startWorker = () => new Promise((listens) => {
   const made = new Worker("assets/worker.js", { type: "module" });

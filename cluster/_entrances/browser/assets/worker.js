@@ -75,7 +75,8 @@ function runSoon() {
 // Python reads its next signal from an array, which another thread is meant to write. Sharing one needs headers that a
 // plain web server does not send. So the array's only element is computed from the clock (blocked_hosts.py).
 const [LOOK_EVERY, READS_PER_CLOCK] = [100, 8]; // milliseconds; reading the clock each time would slow Python by a quarter
-let [nextLook, reads, isWatched] = [Infinity, 0, false];
+const PATIENT_LOOKS = 200; // a slow computer may need so long for a turn of Capstan's own, such as one with many imports
+let [nextLook, looks, reads, isWatched] = [Infinity, 0, 0, false];
 
 function watch(python) {
   isWatched = true;
@@ -84,6 +85,7 @@ function watch(python) {
     get 0() {
       if ((reads += 1) % READS_PER_CLOCK || performance.now() < nextLook) return 0;
       nextLook = performance.now() + LOOK_EVERY;
+      if ((looks += 1) <= PATIENT_LOOKS) postMessage({ alive: true });
       return signal;
     },
     set 0(cleared) {},
@@ -99,7 +101,7 @@ again.port1.onmessage = async () => {
   const python = await started;
   isDue = false;
   clearTimeout(timer);
-  nextLook = performance.now() + LOOK_EVERY;
+  [nextLook, looks] = [performance.now() + LOOK_EVERY, 0];
   try {
     const pause = isFailed ? undefined : python.run();
     if (pause < 0.002) runSoon();

@@ -21,14 +21,16 @@ START = (
     "time until 'pod web is Ready'",
 )
 WORKING = (
-    *START,
+    *START[:2],
+    "time back --at 0s",  # the time that has passed until the stop must decide nothing
+    *START[2:],
     *("apply -f scenarios/manifests/daemonset-log-agent.yaml", "scale deployment/idle --replicas 2"),
     *("create secret generic key --from-literal a=b", "get secret key -o yaml", "delete secret key"),
     *("describe pod web", "label pod web a=b", "placement web", "top nodes", "rollout status deployment/idle"),
     *("logs web", "logs --component store-0 --journal --tail 3", "exec web -- true", "why pod/web"),
     *("kill proxy-0", "restart proxy-0", "pause proxy-0", "resume proxy-0", "poweroff worker-1", "poweron worker-1"),
     *("partition worker-0|worker-1", "isolate worker-1", "delay 1ms", "loss 1%", "faults", "heal --all"),
-    *("node add", "node remove worker-2", 'strike "{join: 1}"', "status", "cap --seconds 0.5"),
+    *("node add", "node remove worker-2", 'strike "{join: 1}"', "status", "cap --seconds 1.5"),
     *("store status", "store alarm list", "store backup kept.db", "store verify kept.db", "store compact"),
     *("store hash", "store lease list", "store quota 1000000000", "store member list", "store move-leader store-1"),
     *("store member add store-3 --learner", "store member promote store-3", "store member replace store-3 store-4"),

@@ -1,5 +1,6 @@
 """Stands where the browser's worker does: it sends requests to a `Page`, and keeps the state that this sends."""
 
+import asyncio
 import json
 import sys
 import time
@@ -34,6 +35,16 @@ class Tab:
 
     def begin(self, operation, **body):
         return self._loop.create_task(self._page.answer(operation, body))
+
+    def when_starting(self, operation, **body):
+        """Sends a request as soon as the page has begun to replace its cluster."""
+
+        async def send():
+            while self._page._is_open.is_set():  # noqa: ASYNC110
+                await asyncio.sleep(0)
+            return json.loads(await self._page.answer(operation, body))
+
+        return self._loop.create_task(send())
 
     def attempt(self, operation, **body):
         return json.loads(self._finish(self.begin(operation, **body)))

@@ -71,6 +71,13 @@ def test_a_link_of_an_earlier_release_leads_to_the_same_state(tab):
     assert tab.time()["digest"] == read_link(EARLIER_LINK).digest
 
 
+def test_a_command_that_is_typed_during_a_start_is_answered_after_it(tab):
+    early = tab.when_starting("type", text="get nodes")
+    assert tab.typed("up --workers 1")[0] == 0
+    tab.until(early.done)
+    assert early.result() == {"result": {"status": 0}}
+
+
 def test_the_readme_can_be_typed(tab):
     first, *steps, _down, _survive = steps_of("README.md")
     assert "is up" in tab.type(first.command)
