@@ -85,3 +85,9 @@ def test_each_restart_of_a_rollout_has_a_new_stamp_of_the_stopped_clock(with_mas
 def test_a_saved_write_finds_a_working_apiserver_as_its_command_did(with_masters, fault):
     steps, left_out = saved_after(with_masters(3), fault, "time step 1s", "create configmap late --from-literal a=b")
     assert (steps[-1].action, left_out) == ("apply", [])
+
+
+def test_a_worker_that_is_removed_while_it_boots_leaves_no_node(with_masters):
+    cluster = with_masters(1)
+    saved_after(cluster, "poweroff worker-2", "time step 20ms", "poweron worker-2", "node remove worker-2")
+    assert "worker-2" not in cluster.run("get nodes")

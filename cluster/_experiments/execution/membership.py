@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from store.client.admin import AdminClient
 
 
+IN_FLIGHT = 0.01
+"""Seconds after which the last requests of a host that has ended have been carried out."""
 _WITH_ETCD = {
     "store quota": "etcd reads its quota when it starts, so use `down`, then `up --store-option quotaBytes=BYTES`",
     "store backup": "use `etcdctl snapshot save`, as docs/reference/upstream.md shows",
@@ -163,6 +165,10 @@ async def remove_worker(context: RunContext, machine: str) -> None:
         await context.world.remove(host)
     context.remove_worker(machine)
     await context.save()
+    if context.environment.spec is not None:
+        # On a stopped cluster, the kubelet may have booted in this very instant. Its registration would then arrive
+        # after the deletion, and bring the Node back.
+        await asyncio.sleep(IN_FLIGHT)
     try:
         context.wrote("Node", await client.delete("Node", machine))
     except StatusError as error:

@@ -17,6 +17,7 @@ from dataclasses import dataclass, field, replace
 
 from cluster._base.config import ClusterSpec
 from cluster._base.units import parse_duration
+from cluster._experiments.execution.membership import IN_FLIGHT
 from cluster._experiments.scenario.actions import ACTIONS, GRACEFUL
 from cluster._library.simulation.actions import Action
 from cluster._library.simulation.saved_machines import SavedMachines
@@ -86,7 +87,8 @@ def _repeatable(actions: Sequence[Action], spec: ClusterSpec, left_out: list[str
             continue
         if any(ACTIONS[name].reshapes for name in entry if name in ACTIONS):
             entry["blocking"] = True  # the next entry may name what this one adds
-        kept += [replace(action, entry=part) for part in entry.get("parallel", [entry])]
+        since = action.since + IN_FLIGHT if "leave" in entry else action.since  # only the command waits for that
+        kept += [replace(action, since=since, entry=part) for part in entry.get("parallel", [entry])]
     return kept
 
 

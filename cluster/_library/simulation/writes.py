@@ -7,17 +7,12 @@ A patch is repeated as it was sent. A write of a whole object gets the entry `re
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
-from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import annotations_of, name_of, owners_of
 from cluster._library.objects.as_manifest import as_manifest
 from cluster._library.simulation import pod_targets
-
-if TYPE_CHECKING:
-    from cluster._kubernetes.apiserver.rest.http_messages import HttpRequest
 
 Entry = dict[str, Any]
 REPLACE = "replace"
@@ -52,22 +47,6 @@ class Write(NamedTuple):
     patch_type: str = ""
     command: str = ""
     created: bool = False
-
-
-def with_http(write: Write, http: HttpRequest, status: int) -> Write:
-    """Returns the write with the details of its request over HTTP."""
-    from cluster._kubernetes.apiserver.rest.serialization import negotiation  # only the gateway needs these imports
-    from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
-
-    content_type, sent = http.headers.get("content-type", ""), None
-    if write.verb in ("patch", "delete"):
-        with suppress(StatusError):
-            sent = decode_body(http.body, content_type)
-    if write.verb == "delete":
-        sent = {**http.query, **(sent or {})}
-    patch_type = negotiation.PATCH_TYPES.get(negotiation.media_type_of(content_type), "")
-    command = http.headers.get("kubectl-command", "")
-    return write._replace(sent=sent, patch_type=patch_type, command=command, created=status == 201)
 
 
 def with_bus(write: Write, body: Mapping[str, Any]) -> Write:

@@ -20,6 +20,7 @@ from random import Random
 import yaml
 
 from cluster._base import chance
+from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._entrances.cli.main import main
 from cluster._experiments.execution.runner import Runner
 from cluster._experiments.scenario import files
@@ -52,6 +53,8 @@ class Cluster:
         context.run(chance.SOURCE.set, Random(line))  # so that `one of` means the same in both plays
         with redirect_stdout(out), redirect_stderr(err):
             status = context.run(main, ["-C", str(self.folder), *words])
+        if status == INTERRUPTED:  # the command has taken a Ctrl-C that was meant for this program
+            raise KeyboardInterrupt
         assert "a bug at" not in err.getvalue(), f"{line}: {err.getvalue()}"
         return status, out.getvalue(), err.getvalue()
 
@@ -216,7 +219,9 @@ def check_saving(cluster, result):
     saved, failures = _run_until(files.load(file), cluster.time()["time"])
     present = states.of_cluster(cluster.layout)
     result.is_placed_alike = states.placement(present) == states.placement(saved)
-    found = states.differences(states.in_effect(present), states.in_effect(saved))
+    # A node's fault restarts the pods that happen to be there.
+    in_effect = partial(states.in_effect, with_restarts=result.is_placed_alike)
+    found = states.differences(in_effect(present), in_effect(saved))
     for name, (own, other) in found.items():
         if not any(_may_affect(text, name) for text in result.left_out):
             result.of_saving.append(f"{name}: {own}, but {other} in the run")

@@ -52,7 +52,7 @@ def exactly(state):
     return parts
 
 
-def in_effect(state):
+def in_effect(state, *, with_restarts):
     """Returns the workloads, nodes, hosts and faults without times, IDs and drawn names, by a name for each part."""
     parts = {f"host/{name}": host for name, host in state.hosts.items()}
     for kind in _WRITTEN_KINDS:
@@ -60,7 +60,7 @@ def in_effect(state):
             if obj["metadata"]["name"] != "kube-root-ca.crt" and obj["metadata"].get("namespace") != "kube-system":
                 parts[f"{kind.lower()}/{obj['metadata']['name']}"] = _as_written(obj)
     for pod in state.objects["Pod"]:
-        parts.setdefault(f"pods/{_workload_of(pod)}", Counter())[_pod(pod)] += 1
+        parts.setdefault(f"pods/{_workload_of(pod)}", Counter())[_pod(pod, with_restarts)] += 1
     for row in state.faults:
         fields = {name: _ends(value) for name, value in row.items() if name not in _OF_THIS_FAULT}
         parts.setdefault(f"fault/{row['type']} {' '.join(fields['src'] + fields['dst'])}", []).append(fields)
@@ -86,11 +86,11 @@ def _as_written(obj):
     return {"labels": metadata.get("labels") or {}, "annotations": annotations, "spec": spec, "data": obj.get("data")}
 
 
-def _pod(pod):
+def _pod(pod, with_restarts):
     """The scheduler draws among equal nodes, so the node is no part of it."""
     restarts = sum(each["restartCount"] for each in pod["status"].get("containerStatuses") or ())
     marks = sorted(key for key in pod["metadata"]["labels"] if key.startswith("mark-"))
-    return pod["status"]["phase"], "deletionTimestamp" in pod["metadata"], restarts, *marks
+    return pod["status"]["phase"], "deletionTimestamp" in pod["metadata"], restarts if with_restarts else None, *marks
 
 
 def _ends(value):
