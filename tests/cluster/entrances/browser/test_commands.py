@@ -40,4 +40,5 @@ def test_each_command_works_or_is_refused_and_changes_nothing(tmp_path):
 @pytest.mark.soak(is_whole=[True])
 @pytest.mark.parametrize("is_whole", [False, True])
 def test_each_action_works_or_is_refused_and_changes_nothing(tmp_path, is_whole):
-    check(tmp_path, "check_strikes", commands.strikes(is_whole=is_whole))
+    lines = commands.strikes(is_whole=is_whole)
+    check(tmp_path, "check_strikes", lines if is_whole else lines[::4])

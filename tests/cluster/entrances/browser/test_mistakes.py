@@ -20,7 +20,7 @@ def program(*statements):
 @pytest.fixture
 def tab(tmp_path):
     with opened(tmp_path) as found:
-        found.ask("recover", text="", entry={})
+        found.typed("up --masters 1 --workers 1")
         yield found
 
 
@@ -30,6 +30,7 @@ def shown_mistake(tab):
     return mistake
 
 
+@pytest.mark.soak(statement=["exit(3)"])
 @pytest.mark.parametrize("statement", MISTAKES)
 def test_a_mistake_at_the_start_or_later_shows_and_the_page_goes_on(tab, statement):
     tab.ask("file", name="node.py", text=program(statement))
@@ -89,5 +90,6 @@ def test_a_new_worker_has_the_files_and_the_transcript_of_the_last(tab, tmp_path
     files = {"node.py": program("pass")}
     tab.ask("recover", text="error: it has blocked\n", entry=files)
     tab.type(UP)
-    assert (tab.state["files"], tab.state["transcript"].splitlines()[0]) == (files, "error: it has blocked")
+    assert tab.state["files"] == files
+    assert "error: it has blocked\n$ up" in tab.state["transcript"]
     assert "no name for a file" in tab.attempt("recover", entry={"../node.py": ""})["error"]
