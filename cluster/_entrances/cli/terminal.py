@@ -86,7 +86,11 @@ def filtering(args: Sequence[str], *, quotes_files: bool) -> Iterator[None]:
         try:
             yield
         finally:
-            sys.stdout, sys.stderr = before
+            # After a broken pipe, click has put in streams of its own, which keep the last flush from failing.
+            if isinstance(sys.stdout, _FilteredStream):
+                sys.stdout = before[0]
+            if isinstance(sys.stderr, _FilteredStream):
+                sys.stderr = before[1]
 
 
 def _learn_arguments(args: Sequence[str]) -> None:

@@ -8,6 +8,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._entrances.cli import output as out
+from cluster._experiments.history.secret_values import Secrets
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import (
     Object,
@@ -22,6 +23,8 @@ from cluster._kubernetes.api.meta import (
 from cluster._kubernetes.api.quantity import format_bytes, format_cpu, resources
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers.rollout import find_new_replica_set
+from cluster._library.connection.session import folder
+from cluster._library.explanation.stored_secrets import secrets_in_folder
 
 Section = tuple[str, str | tuple[str, ...] | Sequence[str]]
 """A title with a text, with lines beside it (a tuple), or with lines below it (a list)."""
@@ -278,6 +281,11 @@ DESCRIBERS: dict[str, Callable[[Object], list[Section]]] = {
     "Secret": _secret,
     "ConfigMap": _configmap,
 }
+
+
+def known_secrets(cluster: str) -> Secrets:
+    """Returns the secret values of the cluster with that name. The terminal masks them, and those that are added."""
+    return secrets_in_folder(folder(cluster))
 
 
 async def describe(client: Client, kind: Kind, obj: Object, now: float) -> str:

@@ -289,15 +289,14 @@ async def describe_command(words: tuple[str, ...], namespace: str, everywhere: b
     \b
     describe pod web-0
     describe nodes"""
-    from cluster._entrances.cli.kubectl.describe import describe
-    from cluster._library.explanation.stored_secrets import secrets_in_folder
+    from cluster._entrances.cli.kubectl.describe import describe, known_secrets
 
     split(words)
     missing = NotFoundErrors(False)
     async with Session(cluster) as session:
         client = await session.client()
         first, wanted = True, await resolve(client, words)
-        secrets = secrets_in_folder(session.folder)  # the terminal masks what this learns
+        secrets = known_secrets(cluster)
         for target in wanted:
             where = scope(target.kind, "" if everywhere else namespace)
             try:
