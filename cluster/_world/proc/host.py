@@ -39,10 +39,10 @@ def _cpu_wait() -> float:
 class ProcClock:
     """Real time with the machine's skew, and the time of the host's event loop."""
 
-    def __init__(self, network: NetworkState, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, network: NetworkState, loop: asyncio.AbstractEventLoop | None = None) -> None:
         self._network = network
-        self._loop = loop
-        self._loop_ahead = loop.time() - time.monotonic()
+        self._loop_time = loop.time if loop else time.monotonic
+        self._loop_ahead = self._loop_time() - time.monotonic()
 
     def now(self) -> float:
         now = self._network.time()
@@ -56,9 +56,9 @@ class ProcClock:
         macOS uvloop's clock counts the time for which the machine has slept, and Python's does not. After a night's
         sleep every deadline would be hours overdue, and a leader whose Lease has lapsed would go on writing.
         """
-        coarse = self._loop.time()
         if self._network.drifting_loop is not None:
-            return coarse
+            return self._network.drifting_loop.time()
+        coarse = self._loop_time()
         fine = time.monotonic() + self._loop_ahead
         if fine >= coarse:
             return fine

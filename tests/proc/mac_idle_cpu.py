@@ -1,12 +1,12 @@
-"""`python -m tests.mac.idle_cpu [SECONDS]`: compares the CPU of idle clusters with and without the traits of a Mac.
+"""`python -m tests.proc.mac_idle_cpu [SECONDS]`: compares idle CPU with and without the traits of a Mac.
 
-The two run at the same time, so that other work on the machine disturbs both alike. It is a measurement and no test.
+Two clusters run at the same time, so that other work disturbs both alike. It is a measurement and no test.
 """
 
-import subprocess  # noqa: TID251  # it starts real clusters
+import subprocess
 import sys
 import tempfile
-import time  # noqa: TID251
+import time
 from contextlib import ExitStack
 from pathlib import Path
 
