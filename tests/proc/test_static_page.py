@@ -171,9 +171,9 @@ def test_a_host_that_blocks_is_given_up_and_its_file_is_kept(tab, statement, ver
     tab.until(FIRST_PICTURE)
     tab.sees("#transcript", verdict)
     assert tab.ask(f"{MODEL}.then(({{ model }}) => model.live.files['node.py'])") == text
-    enter(tab, "get nodes")
-    tab.sees("#transcript", "worker-2")
-    assert not tab.ask("Boolean(document.querySelector('#mistakes'))")
+    assert "worker-2" in typing_into(tab)("get nodes")[1]
+    enter(tab, "status")
+    tab.until("!document.querySelector('#mistakes')")
 
 
 def typing_into(tab):
