@@ -32,6 +32,8 @@ from tests.subnets import free_subnet
 _BEGINNING = "1s"
 _SETTLING = "3.3s"
 """No fault of a recipe ends at about that time after its command."""
+_UNREPEATABLE = "kubectl drain"
+"""Its requests race in real time, so two plays of it differ. It is therefore undone at once, and only then saved."""
 _MOST_SHOWN = 5
 _LEFT_OUT = "This file leaves out: "
 
@@ -121,6 +123,7 @@ class Result:
     seed: int
     typed: list = field(default_factory=list)
     changed: set = field(default_factory=set)
+    only_saved: list = field(default_factory=list)
     left_out: list = field(default_factory=list)
     of_undo: list = field(default_factory=list)
     of_saving: list = field(default_factory=list)
@@ -188,7 +191,11 @@ def _play_with_undos(cluster, chosen, rng, result):
                 cluster.run(kept[-1])
         if has_changed:
             result.changed.add(name)
-        for _ in range(rng.choice((1, 1, 2)) if number in undos_after else 0):
+        undos = rng.choice((1, 1, 2)) if number in undos_after else 0
+        if has_changed and line.startswith(_UNREPEATABLE):
+            undos = max(undos, 1)
+            result.only_saved.append(line)
+        for _ in range(undos):
             if changes:
                 result.typed.append("time back")
                 cluster.run("time back")
@@ -208,6 +215,9 @@ def _says_unchanged(out):
 
 
 def check_saving(cluster, result):
+    for line in result.only_saved:
+        result.typed.append(line)
+        cluster.attempt(line)
     cluster.run(f"time step {_SETTLING}")
     file = cluster.folder / "saved.yaml"
     file.unlink(missing_ok=True)
