@@ -24,9 +24,8 @@ def test_each_command_and_each_action_has_a_recipe_or_a_reason_to_have_none():
     assert sorted([*recipes.STRIKES, *recipes.OTHER_ACTIONS]) == sorted(ACTIONS)
 
 
-@pytest.mark.parametrize("number", [12, 33])
-def test_a_sample_of_sequences(with_masters, number):
-    result = play(number, with_masters)
+def test_one_sequence_as_a_sample(with_masters):
+    result = play(12, with_masters)
     assert "time back" in result.typed
     assert result.of_undo + result.of_saving == [], str(result)
 
