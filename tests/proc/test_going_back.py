@@ -287,3 +287,16 @@ def test_the_status_is_0_if_it_has_gone_back_and_cannot_keep_the_summary(counter
 
 def test_time_without_a_verb_gives_the_real_error(tmp_path):
     assert "there is no cluster 'x'" in Shell(tmp_path).run("time", "--cluster", "x", status=1)
+
+
+def test_a_kill_after_is_saved_with_the_end_that_its_user_gave_it(cluster):
+    with capstan.Cluster.connect("dev", cluster.folder) as connected:
+        for messages, seconds in ((10**6, 1), (1, 3)):  # only the second one strikes
+            with connected.fault("killAfter", targets="scheduler-0", kinds="*", n=messages, restart="0s"):
+                connected.sleep(seconds)
+            connected.sleep(1)
+        cluster.run("time", "save", "kills.yaml")
+        connected.go_back()
+        connected.go_back()
+    steps = files.load(cluster.folder / "kills.yaml").timeline
+    assert [step.lasting for step in steps if step.action == "killAfter"] == [1, 3]

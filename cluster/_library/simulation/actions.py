@@ -14,8 +14,10 @@ from cluster._base.printable import printable
 from cluster._library.simulation import input_log
 from cluster._library.simulation.commands import Cut
 from cluster._library.simulation.files import INPUTS, seconds_text
+from cluster._world.journal import Record
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import FAULTS, FILE_BYTES, hosts_in, read_latest
+from cluster._world.reasons import STRUCK, UNDONE
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,12 +53,27 @@ class Action:
 def actions_in(where: Path) -> list[Action]:
     notes = read_latest(Layout.of(where).reasons, (FAULTS,), 2 * FILE_BYTES).records
     ends = {note[5].get("rule"): note[0] for note in notes if note[4] in ("heal", "expire")}
+    ends = _with_ends_of_spent_rules(ends, notes)
     numbers: dict[object, int] = {}
     actions = []
     for position, entry in input_log.with_operation(where / INPUTS, "action"):
         command = numbers.setdefault(entry.message.get("command", position), len(numbers) + 1)
         actions.append(_with_end(Action(**entry.message["action"], position=position, command=command), ends))
     return sorted(actions, key=lambda action: action.since)
+
+
+def _with_ends_of_spent_rules(ends: Mapping[str, float], notes: Sequence[Record]) -> dict[str, float]:
+    """The rule of a `killAfter` ends when it strikes. The fault goes on until it is undone, which boots the host."""
+    undone = {(note[5]["name"], note[5]["since"]): note[0] for note in notes if note[4] == UNDONE}
+    corrected = dict(ends)
+    for fault in (note[5] for note in notes if note[4] == STRUCK and note[5]["action"] == "killAfter"):
+        time = undone.get((fault["name"], fault["since"]))
+        for rule in fault["rules"]:
+            if time is None:
+                corrected.pop(rule, None)
+            else:
+                corrected[rule] = time
+    return corrected
 
 
 def _with_end(action: Action, ends: Mapping[str, float]) -> Action:

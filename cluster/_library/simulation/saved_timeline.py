@@ -57,7 +57,7 @@ def saved_timeline(actions: Sequence[Action], spec: ClusterSpec) -> SavedTimelin
     beginnings = [action.since for action in kept]
     timed: list[_Timed] = []
     for place, action in enumerate(kept):
-        if action.partly_ended and overruled.isdisjoint(action.ids) and "killAfter" not in (action.entry or {}):
+        if action.partly_ended and overruled.isdisjoint(action.ids):
             saved.left_out.append(f"the end of a part of {action.text}")
         if _has_own_end(action, overruled):
             timed += _with_end(action, place, beginnings)
@@ -94,8 +94,6 @@ def _repeatable(actions: Sequence[Action], spec: ClusterSpec, left_out: list[str
 
 def _has_own_end(action: Action, overruled: set[str]) -> bool:
     """Returns whether a fault is over, and no entry such as `restart` ends it in the timeline."""
-    if "killAfter" in (action.entry or {}):  # its rule ends when it strikes, but it goes on until its `for` is over
-        return False
     return action.ended is not None and not overruled.issuperset(action.ids)
 
 
