@@ -540,6 +540,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._entrances.cli": ("store", "cluster", "bench", "capstan", *APART),
     "cluster._entrances.browser": ("cluster._library", "cluster._entrances.ui", "cluster._entrances.cli", *LIBRARY),
+    "cluster._entrances.browser.blocked_hosts": ("cluster._own_hosts.stacks", "cluster._world.sim.owner"),
     "cluster._entrances.ui": ("cluster._library", "cluster._entrances.gym", "cluster._survive", *LIBRARY),
     "store": TALK,
     "nodes._kubelet.runtime_health": ("nodes._kubelet", "cluster._base.units", *REACH),
