@@ -86,6 +86,14 @@ def outcomes_line(statistics: CampaignStatistics) -> str:
     return f"{statistics.done} of {total} seeds{stopped}: {counts}"
 
 
+def ended_task_lines(statistics: CampaignStatistics) -> list[str]:
+    first = statistics.first_ended_task
+    if first is None:
+        return []
+    runs = counted(statistics.with_ended_task, "run")
+    return [f"note: a task died in {runs}, first with seed {first.seed}. {first.ended_task}"]
+
+
 def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
     """The summary, line by line."""
     found = [*coverage_lines(statistics.coverage), outcomes_line(statistics)]
@@ -94,6 +102,7 @@ def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
     for result in sorted(statistics.failures, key=lambda r: r.seed):
         firsts.setdefault(result.kind, result)
     found += [f"    first of {kind}: {replay(result.seed)}" for kind, result in firsts.items()]
+    found += ended_task_lines(statistics)
     found.append(
         f"{elapsed_text(statistics.seconds)}, {statistics.rate:.1f} seeds a second on "
         f"{counted(statistics.workers, 'worker')}; "

@@ -13,7 +13,13 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
-from cluster._entrances.cli.campaign_progress import ProgressPrinter, coverage_lines, determinism, elapsed_text
+from cluster._entrances.cli.campaign_progress import (
+    ProgressPrinter,
+    coverage_lines,
+    determinism,
+    elapsed_text,
+    ended_task_lines,
+)
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from cluster._entrances.cli.hunt_survival import Opening
@@ -150,6 +156,7 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
     lines += untried_lines(hunt)
     lines += (f"lost: {line}" for line in tally.lost)
     lines += _notes(hunt)
+    lines += ended_task_lines(tally)
     stopped = ", interrupted" if tally.interrupted else ""
     where = f"{elapsed_text(tally.seconds)} on {counted(tally.workers, 'worker')}{stopped}"
     found = counted(len(hunt.findings), "finding") if hunt.findings else "nothing found"

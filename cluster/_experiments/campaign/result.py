@@ -54,6 +54,8 @@ class Result:
     """What a job that is no scenario's sends back besides, in a form of its own."""
     measures: Mapping[str, Measure] = field(default_factory=dict)
     """What its checks have measured, for a sweep."""
+    ended_task: str = ""
+    """The sentence about the first task of an added host that has died while its host went on, or ""."""
 
     @property
     def has_tested(self) -> bool:
@@ -69,6 +71,8 @@ class Result:
         data = asdict(self) | {name: list(getattr(self, name)) for name in _TUPLES}
         if not self.parcel:  # the results of scenarios are kept as JSON
             del data["parcel"]
+        if not self.ended_task:  # an earlier release refuses the key
+            del data["ended_task"]
         return data
 
 

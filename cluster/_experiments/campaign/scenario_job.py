@@ -19,6 +19,7 @@ from cluster._experiments.checkers.measures import measures_of
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.own_hosts import ended_tasks
 from cluster._experiments.history.run import Run, TimelineEvent
 from cluster._experiments.hunt.realizing import for_seed, plan_of, realize
 from cluster._experiments.scenario import files
@@ -84,6 +85,7 @@ def summarize_run(run: Run, verdict: Verdict) -> Result:
         marks=tuple(sorted(run.marks.counts)),
         parts=parts_of(run.meta),
         states=states_of(run),
+        ended_task=next(iter(ended_tasks(run)), ""),
         could_not_start=verdict.could_not_start,
         stand_ins=tuple(
             dict.fromkeys(filter(None, (*(j.finding.stand_in for j in verdict.results), verdict.stand_in)))

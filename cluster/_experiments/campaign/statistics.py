@@ -40,6 +40,9 @@ class CampaignStatistics:
     """Workers that died: name, seed, exit."""
     interrupted: bool = False
     coverage: Coverage = field(default_factory=Coverage)
+    with_ended_task: int = 0
+    """The number of runs in which a task of an added host has died. `first_ended_task` has the lowest seed of them."""
+    first_ended_task: Result | None = None
 
     @property
     def done(self) -> int:
@@ -62,6 +65,10 @@ class CampaignStatistics:
             self.checks[result.kind] += 1
             if len(self.failures) < KEPT:
                 self.failures.append(result)
+        if result.ended_task:
+            self.with_ended_task += 1
+            if self.first_ended_task is None or result.seed < self.first_ended_task.seed:
+                self.first_ended_task = result
         self.slowest = sorted([*self.slowest, result], key=lambda r: -r.real)[:SLOWEST]
 
     @property

@@ -141,7 +141,8 @@ class SweepDriver:
             measures = {} if result.could_not_start else {mask(name): each for name, each in result.measures.items()}
             replay = "" if folder is None or result.outcome == "holds" else self._replay(folder, index, seed)
             point = self._variants[index].point
-            found.append(SweepRun(point, seed, result.outcome, mask(result.reason), measures, replay, result.overload))
+            reason, ended_task = mask(result.reason), mask(result.ended_task)
+            found.append(SweepRun(point, seed, result.outcome, reason, measures, replay, result.overload, ended_task))
         axes = tuple(_axis(each, [*filter(None, secrets)]) for each in options.fields)
         title = known_secrets.of_scenario(self._base).in_text(self._base.title)
         return SweepData(title, self.world, axes, tuple(found), options.measures)

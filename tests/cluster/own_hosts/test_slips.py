@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 import pytest
 
+from cluster._entrances.cli.main import main
 from tests.cluster.own_hosts.programs import scenario
 
 MEMORY = 10**9
@@ -237,3 +238,17 @@ def test_the_debugger_stops_in_the_students_frame_and_a_run_that_holds_mentions_
     mention = f"A task of node-0 died at 0.1 s: node.py:{line_of(slip, '# here')}: TimeoutError"
     assert mention in printed
     assert mention in (tmp_path / "out/report.html").read_text()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["run --seeds 2", "run --vary duration=1s,2s", "hunt --seeds 2"])
+def test_many_runs_mention_a_task_that_died(tmp_path, command, capsys, monkeypatch):
+    slip = SLIPS["heartbeats"]
+    (tmp_path / "node.py").write_text(source_of(slip))
+    nemesis = {"nemesis": {"themes": ["messages"]}} if "hunt" in command else {}
+    file = scenario(tmp_path, add={"node": {"run": "node.py", "count": 2}}, **nemesis)
+    monkeypatch.chdir(tmp_path)
+    verb, *options = command.split()
+    main([verb, str(file), "--jobs", "1", *options])
+    mention = rf"task died in 2 runs, first with seed 0\. .* node\.py:{line_of(slip, '# here')}: TimeoutError"
+    assert re.search(mention, capsys.readouterr().out)

@@ -41,6 +41,8 @@ class SweepRun:
     measures: Mapping[str, Measure]
     replay: str = ""
     overload: str = ""
+    ended_task: str = ""
+    """The sentence about a task of an added host that has died, or ""."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -61,3 +61,5 @@ def notes(data: SweepData) -> Iterator[str]:
         yield "No run has a measure. Checks such as failover, availability, staleness and latency have some."
     if overloaded := [run.overload for run in data.runs if run.overload]:
         yield f"The times of {counted(len(overloaded), 'run')} may be too long, because {overloaded[0]}."
+    if ended := [run for run in data.runs if run.ended_task]:
+        yield f"A task died in {counted(len(ended), 'run')}, first with seed {ended[0].seed}. {ended[0].ended_task}"
