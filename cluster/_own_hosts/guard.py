@@ -92,12 +92,18 @@ class Guard:
 
     def discard(self, result: object) -> None:
         """Takes the result of a call that is a statement. Python would only warn of a coroutine, and go on."""
-        if isinstance(result, CoroutineType):
+        self.not_awaited(result)
+        if isinstance(result, asyncio.Future):  # such as that of `gather`, which takes the exceptions of its tasks
+            self.watch_task(result)
+
+    @staticmethod
+    def not_awaited(result: Any) -> Any:
+        """Returns the result of a call that the code can no longer await. Raises UsageError if it is a coroutine."""
+        if type(result) is CoroutineType:
             result.close()
             remedy = "write `await` before it, or give it to asyncio.create_task()"
             raise UsageError(f"this call of {result.__name__} does nothing", remedy=remedy)
-        if isinstance(result, asyncio.Future):  # such as that of `gather`, which takes the exceptions of its tasks
-            self.watch_task(result)
+        return result
 
     def check_exit(self, error: SystemExit) -> None:
         """Ends the host, and only cancels the task, if the SystemExit is about to leave that task."""

@@ -16,6 +16,12 @@ _UNREPEATABLE = {
         *("datetime.*.now", "datetime.*.utcnow", "datetime.*.today"),
     ),
     "use host.random": ("random.*", "secrets.*", "uuid.uuid[1467]", "os.urandom", "os.getpid", "numpy.random.*"),
+    "use the class of that name in asyncio": (
+        "threading.Lock",
+        "threading.Event",
+        "threading.*Semaphore",
+        "threading.Condition",
+    ),
     "use asyncio.create_task()": (
         *("threading.*", "_thread.*", "multiprocessing.*", "concurrent.futures.*", "subprocess.*"),
         *("asyncio.to_thread", "asyncio.create_subprocess_*"),

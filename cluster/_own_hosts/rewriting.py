@@ -17,6 +17,7 @@ _CALLBACK_AT = {"call_soon": 0, "add_done_callback": 0, "call_later": 1, "call_a
 _ITERATING_FUNCTIONS = ("list", "tuple", "iter", "enumerate", "zip", "map", "filter", "min", "max", "sorted", "deque")
 _ITERATING_METHODS = ("join", "extend", "fromkeys", "deque")
 """These functions and methods show the order of a set that they are given."""
+_READ_ALL_VARIABLES = ("locals", "vars", "eval", "exec")
 _Loop = TypeVar("_Loop", ast.While, ast.For, ast.AsyncFor)
 
 
@@ -38,6 +39,37 @@ def _in_order(value: ast.expr) -> ast.expr:
     return _ask_guard("in_order", value, value)
 
 
+def _not_awaited(value: ast.expr) -> ast.expr:
+    """Guards the calls in an expression whose result is only tested or dropped, as in `if host.call(...)`."""
+    if isinstance(value, ast.Call):
+        return _ask_guard("not_awaited", value, value)
+    if isinstance(value, ast.BoolOp):
+        value.values = list(map(_not_awaited, value.values))
+    elif isinstance(value, ast.UnaryOp):
+        value.operand = _not_awaited(value.operand)
+    elif isinstance(value, ast.Compare):
+        value.left = _not_awaited(value.left)
+    elif isinstance(value, ast.ListComp):
+        value.elt = _not_awaited(value.elt)
+    return value
+
+
+def _guard_unread_variables(function: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
+    """Guards `done = host.disk.sync("log")` if nothing in the function reads `done`."""
+    nodes = list(ast.walk(function))
+    read = {node.id for node in nodes if isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Store)}
+    if not read.isdisjoint(_READ_ALL_VARIABLES) or any(isinstance(node, ast.ClassDef) for node in nodes):
+        return
+    for node in nodes:
+        if isinstance(node, ast.Global | ast.Nonlocal):
+            read.update(node.names)
+    for node in nodes:
+        if not isinstance(node, ast.Assign):
+            continue
+        if all(isinstance(target, ast.Name) and target.id not in read for target in node.targets):
+            node.value = _not_awaited(node.value)
+
+
 class _Rewriter(ast.NodeTransformer):
     def _counted(self, loop: _Loop) -> _Loop:
         self.generic_visit(loop)
@@ -45,7 +77,18 @@ class _Rewriter(ast.NodeTransformer):
         return loop
 
     def visit_While(self, node: ast.While) -> ast.While:
+        node.test = _not_awaited(node.test)
         return self._counted(node)
+
+    def visit_If(self, node: ast.If) -> ast.If:
+        node.test = _not_awaited(node.test)
+        self.generic_visit(node)
+        return node
+
+    def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.FunctionDef:
+        self.generic_visit(node)
+        _guard_unread_variables(node)
+        return node
 
     def visit_AsyncFor(self, node: ast.AsyncFor) -> ast.AsyncFor:
         return self._counted(node)
@@ -59,6 +102,7 @@ class _Rewriter(ast.NodeTransformer):
         """Calls the guard only with a result other than None. After `breakpoint()`, a debugger would stop in it."""
         self.generic_visit(node)
         if not isinstance(node.value, ast.Call):
+            node.value = _not_awaited(node.value)
             return node
         discard = ast.Expr(_ask_guard("discard", node, ast.Name(_RESULT, ast.Load())))
         forget = ast.Delete([ast.Name(_RESULT, ast.Del())])
@@ -69,6 +113,7 @@ class _Rewriter(ast.NodeTransformer):
     def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> ast.AsyncFunctionDef:
         """Shows the guard a SystemExit. If it left a task, asyncio would end the loop, and so the whole simulator."""
         self.generic_visit(node)
+        _guard_unread_variables(node)
         start = 0 if ast.get_docstring(node) is None else 1
         if body := node.body[start:]:
             check = ast.Expr(_ask_guard("check_exit", body[0], ast.Name(_EXIT, ast.Load())))
