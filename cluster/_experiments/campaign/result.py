@@ -64,7 +64,12 @@ class Result:
 
     @property
     def kind(self) -> str:
-        """What it is counted under: its checks, or the outcome if no check is to blame."""
+        """What it is counted under: its checks, or the outcome if no check is to blame.
+
+        A check that could not judge is not to blame for a violation, such as the crash of a host."""
+        is_unjudged = bool(self.failed) and all(check in self.unjudged for check in self.failed)
+        if self.outcome == "violated" and is_unjudged and self.findings:
+            return self.findings[0]
         return ", ".join(self.failed) or self.outcome
 
     def data(self) -> dict[str, Any]:

@@ -137,6 +137,13 @@ class InjectedFault(FaultRecord):
     def nature(self) -> Nature:
         return NATURES.get(self.action, UNKNOWN)
 
+    @property
+    def over_at(self) -> float | None:
+        """The time at which it was undone, or at which later faults had brought all its targets back."""
+        if self.returns and len(self.returns) == len(self.targets):
+            return max(time for _, time in self.returns)
+        return self.until
+
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
         """What it did, to which targets, and from when to when. One that could not be injected has none."""

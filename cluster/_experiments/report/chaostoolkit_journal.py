@@ -131,7 +131,7 @@ def _activities(run: Run, when: _Timestamps) -> list[dict[str, Any]]:
 
 
 def _strike(strike: InjectedFault, when: _Timestamps) -> dict[str, Any]:
-    until = when.seconds if strike.until is None else strike.until
+    until = when.seconds if strike.over_at is None else strike.over_at
     activity: Activity = {"type": "action", "name": strike.name, "background": until > strike.since}
     activity["provider"] = _provider(strike.action, strike.args)
     output = {

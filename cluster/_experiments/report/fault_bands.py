@@ -81,8 +81,8 @@ def fault_bands(run: Run) -> list[Band]:
     """A band for each fault, in the order of their start."""
     found = []
     for strike in sorted(run.strikes, key=lambda s: (s.since, s.id)):
-        end = run.meta.seconds if strike.until is None else strike.until
+        end = run.meta.seconds if strike.over_at is None else strike.over_at
         hit, passed = sum(c.hit for c in strike.links), sum(c.passed for c in strike.links)
         family = strike.nature.family
-        found.append(Band(strike, family, strike.since, max(end, strike.since), strike.until is None, hit, passed))
+        found.append(Band(strike, family, strike.since, max(end, strike.since), strike.over_at is None, hit, passed))
     return found

@@ -139,7 +139,7 @@ def _ready(event: ObjectEvent) -> int | None:
 def _faults(run: Run) -> Iterator[_Cells]:
     for fault in run.strikes:
         what = fault.id, fault.action, fault.name, " ".join(fault.targets)
-        yield *what, fault.since, fault.until, fault.proof, fault.effect, fault.error
+        yield *what, fault.since, fault.over_at, fault.proof, fault.effect, fault.error
 
 
 def _decisions(run: Run) -> Iterator[_Cells]:

@@ -14,7 +14,10 @@ from typing import NamedTuple
 
 import pytest
 
+import capstan
 from cluster._entrances.cli.main import main
+from cluster._experiments.campaign.scenario_job import simulate_and_judge, summarize_run
+from cluster._experiments.scenario import files
 from tests.cluster.own_hosts.programs import scenario
 
 MEMORY = 10**9
@@ -252,3 +255,18 @@ def test_many_runs_mention_a_task_that_died(tmp_path, command, capsys, monkeypat
     main([verb, str(file), "--jobs", "1", *options])
     mention = rf"task died in 2 runs, first with seed 0\. .* node\.py:{line_of(slip, '# here')}: TimeoutError"
     assert re.search(mention, capsys.readouterr().out)
+
+
+def test_a_campaign_counts_a_crash_as_such_although_it_has_left_a_check_unknown(tmp_path):
+    (tmp_path / "node.py").write_text(source_of(Slip("{}['term']", "")))
+    file = scenario(tmp_path, timeline=[{"kill": "node-0", "at": "500ms"}], checks=["faults-hit"])
+    result = summarize_run(*simulate_and_judge(files.load(file), 0))
+    assert (result.failed, result.kind) == (("faults-hit",), "node-N ended by itself: node.py:3")
+
+
+def test_a_pause_is_reported_until_its_resume(tmp_path):
+    (tmp_path / "node.py").write_text(source_of(Slip("pass", "")))
+    timeline = [{"pause": "node-0", "at": "1s"}, {"resume": "node-0", "at": "2s"}]
+    result = capstan.run(scenario(tmp_path, timeline=timeline, duration="5s", checks=["faults-hit"]), world="sim")
+    pause = result.rows("faults")[0]
+    assert pause["end"] - pause["start"] == pytest.approx(1)
