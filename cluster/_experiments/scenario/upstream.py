@@ -55,8 +55,12 @@ def check_options(shape: ClusterShape, place: str = "") -> None:
     check_raftos_options(shape.engine, shape.options, place)
     if shape.engine == "etcd":
         check_etcd_options(shape.options, timing_for(shape.profile, shape.timers), place)
-    elif shape.options and shape.engine not in OWN_KEY_SPACE:
-        text = f"engine {shape.engine} has no option {camel_case(next(iter(shape.options)))!r}"
+    check_engine_takes_options(shape.engine, shape.options, place)
+
+
+def check_engine_takes_options(engine: str, options: Mapping[str, Any], place: str) -> None:
+    if options and engine not in (*OWN_KEY_SPACE, "etcd"):
+        text = f"engine {engine} has no option {camel_case(next(iter(options)))!r}"
         raise UsageError(text, place=place, remedy="leave it out, since this engine has no options")
 
 

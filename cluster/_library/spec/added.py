@@ -15,7 +15,7 @@ from cluster._kubernetes.topology import masters, workers
 
 OPTION, NONE = "--add", "none"
 _EXAMPLE = "such as detector=detector.py:run,count=3,timeout=2"
-_WITHOUT_COMPONENTS = ("add", "only", "subnet", "bus_curve", "log_level", "wait")
+_WITHOUT_COMPONENTS = ("add", "only", "subnet", "bus_curve", "log_level", "wait", "world")
 """The options of `up` that have a meaning with `--only hosts`."""
 
 

@@ -17,6 +17,7 @@ from cluster._base.added_hosts import HOSTS
 from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE
 from cluster._base.config import ENGINES, PROFILES, UNSAFE_SYSCTLS, ClusterSpec, engine_for, labs_in
 from cluster._base.errors import UsageError
+from cluster._experiments.scenario.upstream import check_engine_takes_options
 from cluster._kubernetes.api.core import sysctls
 from cluster._library.connection.session import load_spec
 from cluster._library.lifecycle.addons import upstream_servers
@@ -148,6 +149,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         raise UsageError(
             "the pod network private needs containers", place=f"--runtime {flags['runtime']}", remedy=remedy
         )
+    check_engine_takes_options(engine, flags.get("store_options", {}), PLACE)
     zones = tuple(z.strip() for z in flags["zones"].split(",") if z.strip())
     subnet = flags["subnet"] or free_subnet(str(where))
     spec = ClusterSpec(
