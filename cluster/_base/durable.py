@@ -68,6 +68,11 @@ def make_folder(folder: Path) -> None:
         sync_folder(folder.parent)
 
 
+def private_opener(path: str, flags: int) -> int:
+    """Lets `open` create a file that only its owner can read, since it may come to hold a password."""
+    return os.open(path, flags, 0o600)
+
+
 def replace_file(path: Path, data: bytes, mode: int = 0o644, *, sync: bool = True) -> None:
     """All or nothing, and at no time with other permissions than `mode`. `sync` False: for a file that is made again
     if a loss of power damages it."""

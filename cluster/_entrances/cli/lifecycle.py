@@ -7,6 +7,7 @@ import shlex
 import sys
 import time
 from dataclasses import asdict
+from pathlib import Path
 from typing import Any
 
 import click
@@ -29,7 +30,7 @@ from cluster._library.injection.fault_list import current_status
 from cluster._library.lifecycle import boot
 from cluster._library.lifecycle.boot import STATUS_TIMEOUT
 from cluster._library.lifecycle.certificates import KUBECONFIG
-from cluster._library.notices import notice
+from cluster._library.notices import notice, warn_of_private_file
 from cluster._library.simulation.progress import refuse_long_repetition
 from cluster._library.spec.options import given_in, up_options
 from cluster._library.spec.replacements import check_labs
@@ -69,6 +70,7 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
         "pod_network": spec.pod_network,
     }
     is_simulated = plan.seed is not None
+    _warn_of_secret_arguments(spec, where)
     if output == "json":
         print(out.to_json({**report, "world": "sim", "seed": plan.seed} if is_simulated else report))
     elif spec.only:
@@ -106,6 +108,18 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
 
         return await serve_page(cluster)
     return 0
+
+
+def _warn_of_secret_arguments(spec: ClusterSpec, where: Path) -> None:
+    if not spec.added:
+        return
+    from cluster._experiments.history.secret_values import Secrets  # other clusters start without this import
+
+    secrets = Secrets()
+    for hosts in spec.added.values():
+        secrets.add_records(hosts)
+    if secrets:
+        warn_of_private_file(where)
 
 
 def _print_added(spec: ClusterSpec) -> None:

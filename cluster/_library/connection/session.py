@@ -168,7 +168,7 @@ def save_spec(path: Path, spec: ClusterSpec) -> None:
     data = json.dumps(stored_form(spec), indent=1).encode()
     for file in (path / SPEC, path / SPEC_COPY):
         if not file.exists() or file.read_bytes() != data:
-            replace_file(file, data, sync=file.name == SPEC)
+            replace_file(file, data, 0o600, sync=file.name == SPEC)
 
 
 class _StoreReach(IntEnum):

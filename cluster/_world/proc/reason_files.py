@@ -42,7 +42,7 @@ class ReasonFile:
         if size and size + len(data) > self._cap:
             os.replace(self._path, self._path + OLD)
             size, data = 0, frame((now, 0, "", 0, CONTINUED, {})) + data
-        fd = os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o644)
+        fd = os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600)
         try:
             if os.write(fd, data) == len(data):
                 self._size = size + len(data)

@@ -44,6 +44,7 @@ class RotatingFile(RotatingFileHandler):
 class _LogFile(RotatingFile):
     def _open(self) -> TextIOWrapper:
         stream = super()._open()
+        os.fchmod(stream.fileno(), 0o600)  # a host may print a password
         for fd in (1, 2):  # what is printed follows into the new file
             os.dup2(stream.fileno(), fd)
         return stream

@@ -71,6 +71,14 @@ def story(tmp_path, monkeypatch):
     return Story(tmp_path)
 
 
+def readable_files_with_secrets(home):
+    folders = (home, home / "journal", home / "log", home / "reasons")
+    files = [path for folder in folders for path in folder.iterdir() if path.is_file()]
+    holding = [path for path in files if marks_in(path.read_bytes())]
+    assert home / "cluster.json" in holding
+    return [f"{path} is not private" for path in holding if stat.S_IMODE(path.stat().st_mode) != 0o600]
+
+
 def play_on_cluster(story, options, lines, then=lambda: None):
     with free_subnet() as subnet:
         try:
@@ -79,6 +87,7 @@ def play_on_cluster(story, options, lines, then=lambda: None):
                 story.shell.run("time", "stop")
             story.play(*lines)
             then()
+            story.problems += readable_files_with_secrets(story.shell.home)
         finally:
             story.play(commands.Line(0, ["down", "--wipe"], False))
     assert not story.problems, "\n".join(story.problems)

@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
+from cluster._base.durable import private_opener
 from cluster._world.journal import DELIVER, DROP, RAFT, SEND, Record, frame
 from cluster._world.journal_text import describe, level_of, timestamp
 from cluster._world.proc.journal import Journal
@@ -104,7 +105,7 @@ class Recorder:
 
     def _write_log(self, host: str, lines: Sequence[str]) -> None:
         path = self._layout.log(host)
-        with path.open("a", encoding="utf-8", errors="backslashreplace") as log:
+        with open(path, "a", encoding="utf-8", errors="backslashreplace", opener=private_opener) as log:
             log.writelines(lines)
             is_full = log.tell() > MAX_BYTES
         if is_full:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.durable import replace_file
+from cluster._base.durable import private_opener, replace_file
 from cluster._base.listing import entries
 from cluster._base.user_sources import take_sources
 from cluster._library.connection.session import SPEC, SPEC_COPY
@@ -93,7 +93,7 @@ class Timeline:
     def write_inputs(self) -> None:
         """Raises OSError."""
         if self._unwritten:
-            with (self._root / INPUTS).open("ab") as log:
+            with open(self._root / INPUTS, "ab", opener=private_opener) as log:
                 log.truncate(self._log_size)  # a failed write may have left half an input
                 log.write(self._unwritten)
             self._log_size += len(self._unwritten)
@@ -172,6 +172,6 @@ class Timeline:
     def _write_spec(self, data: bytes) -> None:
         try:
             for name in (SPEC, SPEC_COPY):
-                replace_file(self._root / name, data, sync=False)
+                replace_file(self._root / name, data, 0o600, sync=False)
         except OSError as error:
             self.recorder.error = str(error)

@@ -63,7 +63,7 @@ def redirect(log: Path | str) -> None:
     """No stdin; stdout and stderr are appended to `log`. OSError if it cannot be opened."""
     sys.stdout.flush()
     sys.stderr.flush()
-    out = os.open(log, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
+    out = os.open(log, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
     null = os.open(os.devnull, os.O_RDONLY)
     os.dup2(null, 0)
     os.dup2(out, 1)

@@ -15,6 +15,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from cluster._base.durable import private_opener
 from cluster._world.proc.process_table import FORK_SERVER, SPAWNED, spawned_arguments
 from cluster._world.proc.supervisor.prefork import PYTHON, environment
 
@@ -36,7 +37,7 @@ def start_fork_server(
 
 def start_host(name: str, control: int, log: str) -> int:
     """Starts a host's process from the fork server, and returns its pid."""
-    with open(log, "ab") as out:
+    with open(log, "ab", opener=private_opener) as out:
         options = {"stdin": subprocess.DEVNULL, "stdout": out, "stderr": out, "start_new_session": True}
         return start_child(HOST + name, (control,), **options)
 
