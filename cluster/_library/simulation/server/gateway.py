@@ -18,7 +18,7 @@ from functools import partial
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._kubernetes.apiserver.auth.attributes import SUPERUSERS, GroupAuthorizer, PolicyRule
+from cluster._kubernetes.apiserver.auth.attributes import AUTHENTICATED, GroupAuthorizer, PolicyRule
 from cluster._kubernetes.apiserver.auth.authorization import PUBLIC_PATHS, authorize
 from cluster._kubernetes.apiserver.config import HttpsConfig
 from cluster._kubernetes.apiserver.rest import over_bus
@@ -200,9 +200,9 @@ def _admitted(http: HttpRequest) -> HttpRequest:
     """Returns the part of a request that may become an input. Raises StatusError if its user may not make it.
 
     Every account of the machine can reach the port, and the log of inputs would keep whatever they send."""
-    attributes = attributes_of(http.method, NonResourceInfo(http.path), http.path, http.query)
-    if SUPERUSERS.allows(http.user, attributes):
+    if AUTHENTICATED in http.user.groups:  # the cluster has signed its certificate, and the apiserver decides
         return http
+    attributes = attributes_of(http.method, NonResourceInfo(http.path), http.path, http.query)
     authorize(http.user, attributes, [_PUBLIC])
     return HttpRequest(http.method, http.path, user=http.user, uri=http.path)
 
