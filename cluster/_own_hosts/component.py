@@ -82,7 +82,7 @@ class _Boot:
 
     def _failed_in_background(self, error: BaseException) -> None:
         # A program that asks several peers at once leaves the calls alone that come after its quorum.
-        if not isinstance(error, TimeoutError | StatusError):
+        if not isinstance(error, TimeoutError | StatusError | asyncio.CancelledError):
             return self._fail(error)
         mistake = self._program.mistake(error)
         if mistake.place not in self._places_of_ended_tasks:

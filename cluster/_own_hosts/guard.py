@@ -41,6 +41,9 @@ class Guard:
 
     `on_failure` gets an exception that has ended a task or a callback, and that the program has not taken."""
 
+    EXITS = (SystemExit, asyncio.CancelledError)
+    """A task that ends with one of these has no exception that `_ended` could take."""
+
     def __init__(self, clock: Callable[[], float], on_failure: Callable[[BaseException], None]) -> None:
         self._clock = clock
         self._on_failure = on_failure
@@ -64,6 +67,7 @@ class Guard:
     def refuse(self, text: str, remedy: str) -> NoReturn:
         """Raises UsageError, and ends the host even if its code catches that."""
         error = UsageError(text, remedy=remedy)
+        self.stop(error)  # a loop that catches it would never let the host end
         self.fail(error)
         raise error
 
@@ -105,12 +109,19 @@ class Guard:
             raise UsageError(f"this call of {result.__name__} does nothing", remedy=remedy)
         return result
 
-    def check_exit(self, error: SystemExit) -> None:
-        """Ends the host, and only cancels the task, if the SystemExit is about to leave that task."""
+    def check_exit(self, error: BaseException) -> None:
+        """Takes one of the `EXITS` that leaves a function, and reports it if it is about to leave its task.
+
+        A SystemExit ends the host, and only cancels its task. A CancelledError in a task that was not cancelled comes
+        from awaiting another that was."""
         task, passed = asyncio.current_task(), error.__traceback__
-        if task is not None and passed is not None and getattr(task.get_coro(), "cr_frame", None) is passed.tb_frame:
+        if task is None or passed is None or getattr(task.get_coro(), "cr_frame", None) is not passed.tb_frame:
+            return
+        if isinstance(error, SystemExit):
             self.fail(called_from(error, self._tasks.get(task)))
             raise asyncio.CancelledError from None
+        if not task.cancelling():
+            self.fail(called_from(error, self._tasks.get(task)))
 
     @staticmethod
     def in_order(value: Any) -> Any:

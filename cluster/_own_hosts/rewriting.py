@@ -111,13 +111,14 @@ class _Rewriter(ast.NodeTransformer):
         return ast.copy_location(ast.Match(node.value, [nothing, something]), node)
 
     def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> ast.AsyncFunctionDef:
-        """Shows the guard a SystemExit. If it left a task, asyncio would end the loop, and so the whole simulator."""
+        """Shows the guard its `EXITS`. If a SystemExit left a task, asyncio would end the whole simulator."""
         self.generic_visit(node)
         _guard_unread_variables(node)
         start = 0 if ast.get_docstring(node) is None else 1
         if body := node.body[start:]:
             check = ast.Expr(_ask_guard("check_exit", body[0], ast.Name(_EXIT, ast.Load())))
-            handler = ast.ExceptHandler(ast.Name("SystemExit", ast.Load()), _EXIT, [check, ast.Raise()])
+            exits = ast.Attribute(ast.Name(GUARD, ast.Load()), "EXITS", ast.Load())
+            handler = ast.ExceptHandler(exits, _EXIT, [check, ast.Raise()])
             node.body[start:] = [ast.copy_location(ast.Try(body, [handler], [], []), body[0])]
         return node
 

@@ -112,6 +112,17 @@ SLIPS = {
         "TimeoutError",
         ends_host=False,
     ),
+    "reset": Slip(
+        """
+        async def reset():
+            timer = asyncio.create_task(asyncio.sleep(9))
+            timer.cancel()
+            await timer  # here
+        asyncio.create_task(reset())  # caller
+        """,
+        "CancelledError",
+        ends_host=False,
+    ),
     "debugger": Slip("breakpoint()  # here", "the debugger was quit, or it has no terminal"),
     "blocked": Slip("import queue; queue.Queue().get()  # here", "this call blocks the whole host"),
     "flood": Slip(FLOOD, "'state'"),
@@ -270,3 +281,12 @@ def test_a_pause_is_reported_until_its_resume(tmp_path):
     result = capstan.run(scenario(tmp_path, timeline=timeline, duration="5s", checks=["faults-hit"]), world="sim")
     pause = result.rows("faults")[0]
     assert pause["end"] - pause["start"] == pytest.approx(1)
+
+
+@pytest.mark.proc
+def test_a_short_run_on_processes_waits_for_a_flood_that_catches_its_error(tmp_path):
+    code = "while True:\n    try: host.send(host.name, 'x', bytes(2000))  # here\n    except Exception: pass"
+    slip = Slip(code, "")
+    (tmp_path / "node.py").write_text(source_of(slip))
+    printed = answer(tmp_path, "proc", {"node": 1}, duration="100ms")
+    assert f"node-0 ended by itself: node.py:{line_of(slip, '# here')}: " in printed

@@ -244,7 +244,11 @@ class NetworkState:
             self.on_directive(message)
             self.version = message["version"]
             self.lamport = max(self.lamport, message["lamport"])
-            self._send_ack()
+            if message["op"] == "poll" and self._loop is not None:
+                # A host that sends in an endless loop gets here too, and must not pass for one that answers.
+                self._loop.call_soon(self._send_ack)
+            else:
+                self._send_ack()
 
     def _end(self) -> None:
         self._ended = True
