@@ -15,6 +15,7 @@ from cluster._kubernetes.topology import masters, workers
 
 OPTION, NONE = "--add", "none"
 _EXAMPLE = "such as detector=detector.py:run,count=3,timeout=2"
+_WITH_COMMA = """write NAME=VALUE, or for a value with a comma 'n={"run": "n.py:run", "args": {"peers": "a,b"}}'"""
 _WITHOUT_COMPONENTS = ("add", "only", "subnet", "bus_curve", "log_level", "wait", "world")
 """The options of `up` that have a meaning with `--only hosts`."""
 
@@ -67,10 +68,10 @@ def _fields(text: str) -> Any:
         return _value(text)
     run, *pairs = text.split(",")
     fields: dict[str, Any] = {"run": run, "args": {}}
-    for pair in pairs:
+    for number, pair in enumerate(pairs, 1):
         name, equals, value = pair.partition("=")
-        if not equals:
-            raise UsageError(f"{pair!r} has no value", remedy=_EXAMPLE)
+        if not equals:  # it is not quoted, since it may be the rest of a password that has a comma
+            raise UsageError(f"the part after comma {number} has no value", remedy=_WITH_COMMA)
         (fields if name in ("at", "count") else fields["args"])[name] = _value(value)
     return fields
 

@@ -290,3 +290,11 @@ def test_a_short_run_on_processes_waits_for_a_flood_that_catches_its_error(tmp_p
     (tmp_path / "node.py").write_text(source_of(slip))
     printed = answer(tmp_path, "proc", {"node": 1}, duration="100ms")
     assert f"node-0 ended by itself: node.py:{line_of(slip, '# here')}: " in printed
+
+
+def test_the_rest_of_a_password_with_a_comma_is_not_quoted(tmp_path, capsys, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert main(["up", "--only", "hosts", "--add", "n=node.py:run,password=Toad-Elm-12,Toad-Elm-34"]) == 2
+    error = capsys.readouterr().err
+    assert "the part after comma 2 has no value" in error
+    assert "Toad" not in error
