@@ -144,7 +144,7 @@ def _members(run: Run) -> list[str]:
     periods = federation.history_of(run).periods() if run.members else []
     lines = []
     for each in periods[:_PERIODS]:
-        until = "the end" if each.over_at is None else f"{each.over_at:.1f} s"
+        until = "the end" if each.until is None else f"{each.until:.1f} s"
         lines.append(f"  {each.since:.1f} s to {until}  {each.cluster}: {each.text}")
     more = [f"  and {len(periods) - _PERIODS} more"] if len(periods) > _PERIODS else []
     return ["members:", *lines, *more] if lines else []
