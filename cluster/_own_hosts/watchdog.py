@@ -38,7 +38,7 @@ from typing import Any, NamedTuple, TypeVar
 from weakref import WeakKeyDictionary
 
 from cluster._base.errors import OwnCodeError, UsageError
-from cluster._base.expendable_thread import ExpendableThread, abandon
+from cluster._base.expendable_thread import ExpendableThread, abandon, raise_in
 from cluster._own_hosts.guard import Guard
 from cluster._own_hosts.stacks import OwnCall, is_in_debugger, own_call, own_place_in
 from cluster._own_hosts.stalls import Limits, Sample, Stall, Stalls
@@ -133,6 +133,8 @@ class _Scope:
         self.last_progress: Hashable = None
         self.guards: dict[str, Guard] = {}
         """The latest boot of each host."""
+        self.is_abandoned = False
+        """Its thread was left behind, so its loop will never be closed."""
 
     def progress(self) -> Hashable:
         """Returns a value that stays the same for as long as the hosts are held up."""
@@ -255,12 +257,12 @@ class _Watchdog:
                 self._end_thread()
 
     def _forget_closed(self) -> None:
-        for key in [key for key, scope in self._scopes.items() if scope.is_closed()]:
+        for key in [key for key, scope in self._scopes.items() if scope.is_abandoned or scope.is_closed()]:
             self._forget(key)
 
     def _forget(self, key: object) -> None:
         """A boot leads back to its guard, so without this the weak keys would keep the whole world in memory."""
-        scope = self._scopes.pop(key)
+        scope = self._scopes.pop(key, None)  # a file that was abandoned may end its loading after all
         for guard in [guard for guard, boot in self._boots.items() if boot.scope is scope]:
             del self._boots[guard]
 
@@ -372,11 +374,9 @@ class _Watchdog:
             self._due = guard
             signal.pthread_kill(thread, signal.SIGURG)
             return
-        import ctypes  # a browser's Python may lack it, and few programs get here
-
-        ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(_stopping(guard, boot)))
+        raise_in(thread, _stopping(guard, boot))
         if boot.attempts == _ATTEMPTS:
-            _abandon(thread, boot)
+            boot.scope.is_abandoned = _abandon(thread, boot)
 
     def _needs_signals(self) -> bool:
         return any(scope.needs_signals for scope in self._scopes.values())
@@ -484,8 +484,8 @@ def _stopping(guard: Guard, boot: _Boot) -> type[BaseException]:
     return Blocked
 
 
-def _abandon(thread: int, boot: _Boot) -> None:
+def _abandon(thread: int, boot: _Boot) -> bool:
     assert boot.error is not None
     text = f"this call blocks the host {boot.name}" if boot.name else "this call blocks while the file is loaded"
     error = OwnCodeError(text, place=boot.error.place, remedy=boot.error.remedy)
-    abandon(thread, error)
+    return abandon(thread, error)

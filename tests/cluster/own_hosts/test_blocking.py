@@ -201,19 +201,21 @@ def test_a_run_outside_the_main_thread_names_the_line(tmp_path):
         assert result.reason.startswith(f"node-1 ended by itself: node.py:10: {COMPUTES}")
         with pytest.raises(capstan.UsageError, match=r"^node.py:10: this call blocks the host node-1"):
             thread.submit(run, tmp_path, program("queue.Queue().get()")).result()
+    eventually(lambda: all(thread.name != "capstan-watchdog" for thread in threading.enumerate()))
 
 
 @pytest.mark.slow
-def test_a_script_with_a_simulated_cluster_gets_the_line_and_can_end(tmp_path):
+def test_a_script_with_a_simulated_cluster_gets_the_line_can_be_profiled_and_can_end(tmp_path):
     write(tmp_path, program("await asyncio.sleep(5); queue.Queue().get()"))
     script = """if True:
-    import capstan, gc
+    import capstan, cProfile, gc
     with capstan.Cluster.simulated(only="hosts", add={"node": {"run": "node.py:run", "count": 2}}) as cluster:
         for call in (lambda: cluster.sleep(10), lambda: cluster.sleep(1)):
             try:
                 call()
             except capstan.UsageError as error:
                 print(error.place, error.args[0], gc.isenabled())
+    cProfile.Profile().runcall(lambda: None)
     """
     done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True, timeout=120)
     assert (done.returncode, done.stderr) == (0, "")
