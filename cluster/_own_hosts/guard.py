@@ -54,7 +54,7 @@ class Guard:
         """The line that has started each task that has not ended."""
         self._stopped: Exception | None = None
         self.on_tasks: Callable[[int], None] = lambda count: None
-        """It gets the number of tasks after each start of one."""
+        """The guard calls this with the number of tasks whenever one has started."""
 
     def stop(self, error: Exception) -> None:
         """Makes each further round, task and callback of this boot fail with the error. Any thread may call it."""

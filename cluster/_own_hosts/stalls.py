@@ -20,7 +20,7 @@ from dataclasses import dataclass
 _MARGIN = 4
 """Each second of CPU excuses so many seconds of pauses, since other threads may have had the interpreter's lock."""
 _MARGIN_WITHOUT_QUEUE = 25
-"""It takes that margin's place where the kernel does not say how long a thread was queued."""
+"""This margin holds instead where the kernel does not say how long a thread was queued."""
 COMPUTING_FACTOR = 2
 """A host may compute so many times as long as it may wait, because a long computation can be meant."""
 _SHORTEST_WAIT, _SHORTEST_COMPUTATION = 0.02, 0.1
@@ -66,7 +66,7 @@ class Limits:
         return bool(self._offences)
 
     def is_exceeded(self, stall: Stall, site: Hashable, seconds: float) -> bool:
-        """`seconds` is the limit for the first wait at a site."""
+        """Returns whether the stall is too long. The first wait at a site may take `seconds`, and later ones less."""
         first = seconds if stall.is_waiting else seconds * COMPUTING_FACTOR
         shortest = _SHORTEST_WAIT if stall.is_waiting else _SHORTEST_COMPUTATION
         limit = max(first * 0.1 ** self._offences[site], min(shortest, first))

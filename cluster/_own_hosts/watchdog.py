@@ -134,7 +134,7 @@ class _Scope:
         self.guards: dict[str, Guard] = {}
         """The latest boot of each host."""
         self.is_abandoned = False
-        """Its thread was left behind, so its loop will never be closed."""
+        """The thread was left behind, so its loop will never be closed."""
 
     def progress(self) -> Hashable:
         """Returns a value that stays the same for as long as the hosts are held up."""
@@ -145,7 +145,7 @@ class _Scope:
 
 
 class _RealLoop(_Scope):
-    """It has made progress when it has run a callback of the watchdog's."""
+    """A real loop has made progress when it has run a callback of the watchdog's."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         super().__init__()
@@ -168,7 +168,7 @@ class _RealLoop(_Scope):
 
 
 class _SimulatedLoop(_Scope):
-    """It has made progress when its time has passed."""
+    """A simulated loop has made progress when its time has passed."""
 
     def __init__(self, loop: Any) -> None:
         super().__init__()
@@ -217,7 +217,7 @@ class _Watchdog:
         """The times of each thread that a host held up at the last look."""
         self._short_pauses = 0
         self._lock = threading.RLock()
-        """It is held while the thread is started or ended, and during a fork."""
+        """This lock is held while the thread is started or ended, and during a fork."""
         self._thread: threading.Thread | None = None
         self._ending = threading.Event()
         self._due: Guard | None = None
@@ -257,14 +257,16 @@ class _Watchdog:
                 self._end_thread()
 
     def _forget_closed(self) -> None:
-        for key in [key for key, scope in self._scopes.items() if scope.is_abandoned or scope.is_closed()]:
-            self._forget(key)
+        for key, scope in list(self._scopes.items()):
+            if scope.is_abandoned or scope.is_closed():
+                self._forget(key)
 
     def _forget(self, key: object) -> None:
         """A boot leads back to its guard, so without this the weak keys would keep the whole world in memory."""
         scope = self._scopes.pop(key, None)  # a file that was abandoned may end its loading after all
-        for guard in [guard for guard, boot in self._boots.items() if boot.scope is scope]:
-            del self._boots[guard]
+        for guard, boot in list(self._boots.items()):
+            if boot.scope is scope:
+                del self._boots[guard]
 
     # ── its thread ───────────────────────────────────────────────────────────────────────────────────────────
 

@@ -100,7 +100,8 @@ class LayerStore:
     def discard(self, trash: Path, *, used: Collection[str], mounted: Collection[str]) -> None:
         """Moves to `trash` the layers that are not `used`, and the replaced ones that cannot be `mounted` any more."""
         unused = [layer for layer in matching(self._layers, "*") if layer.name not in used]
-        for layer in (*unused, *(each for each in matching(self._replaced, "*") if each.stem not in mounted)):
+        unmounted = [layer for layer in matching(self._replaced, "*") if layer.stem not in mounted]
+        for layer in unused + unmounted:
             _move(layer, trash / layer.name)
         if unused:
             sync_folder(self._layers)  # else a loss of power could bring back the name of a half-deleted layer

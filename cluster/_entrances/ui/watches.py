@@ -36,7 +36,7 @@ class Watches:
         origin: float = 0.0,
         secrets: Secrets | None = None,
     ) -> None:
-        """`origin` is the wall time at which `now` was 0. `secrets` learns the values of the cluster's objects."""
+        """The origin is the wall time at which `now` was 0. The values of the objects are added to `secrets`."""
         self._secrets = secrets
         self._origin = origin
         self.cache = Cache()

@@ -19,7 +19,7 @@ _LONGEST_PIECE = 128
 """A longer value is searched for in pieces, which bounds the work at each character of a text."""
 _REMEMBERED_TEXTS, _LONGEST_REMEMBERED = 8192, 4096
 _FEW_STARTS = 64
-"""For up to so many beginnings of values, one search for each is faster than one look at each character."""
+"""One search for each value's beginning is faster than one look at each character, up to so many beginnings."""
 _ELLIPSES = ("...", "…")
 
 

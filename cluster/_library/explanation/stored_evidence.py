@@ -18,7 +18,7 @@ from cluster._world.host import Disk
 def with_store(
     evidence: Evidence, spec: ClusterSpec, disk_of: Callable[[str], Disk], where: Path | None = None
 ) -> Evidence:
-    """`where` is the cluster's folder, if it has one."""
+    """Returns the evidence with what the store's disks hold. `where` is the cluster's folder, if it has one."""
     read_space = space_on_disk(spec, evidence.notes, disk_of)
 
     @cache

@@ -100,8 +100,9 @@ class Workspace:
             self._until_installed.enter_context(self._images.locked("transfer.lock", fcntl.LOCK_EX | fcntl.LOCK_NB))
         except BlockingIOError:
             return None
-        for left in [each for each in matching(self._folder.parent, "*") if not is_locked(each)]:  # by a killed worker
-            _remove(left)
+        for folder in matching(self._folder.parent, "*"):
+            if not is_locked(folder):  # a killed worker has left it
+                _remove(folder)
         self._folder.mkdir(parents=True)
         self._until_closed.enter_context(working_in(self._folder))
         self._until_closed.callback(_remove, self._folder)

@@ -66,7 +66,8 @@ def _with_ends_of_spent_rules(ends: Mapping[str, float], notes: Sequence[Record]
     """The rule of a `killAfter` ends when it strikes. The fault goes on until it is undone, which boots the host."""
     undone = {(note[5]["name"], note[5]["since"]): note[0] for note in notes if note[4] == UNDONE}
     corrected = dict(ends)
-    for fault in (note[5] for note in notes if note[4] == STRUCK and note[5]["action"] == "killAfter"):
+    armed_kills = [note[5] for note in notes if note[4] == STRUCK and note[5]["action"] == "killAfter"]
+    for fault in armed_kills:
         time = undone.get((fault["name"], fault["since"]))
         for rule in fault["rules"]:
             if time is None:

@@ -89,7 +89,8 @@ def _is_fixed(target: Target) -> bool:
 
 def _targets(act: ActionContext, names: Sequence[str]) -> tuple[Target, ...]:
     pods = []
-    for name in dict.fromkeys(name for name in names if name.startswith(POD)):
+    pod_names = dict.fromkeys(name for name in names if name.startswith(POD))
+    for name in pod_names:
         if (pod := act.observer.object("Pod", name.removeprefix(POD))) is None:
             raise _PodIsGone
         pods.append(pod)

@@ -32,12 +32,12 @@ _OF_MASTERS = re.compile(r"\b(store|master)-\d")
 
 @dataclass(slots=True)
 class SavedTimeline:
-    """`latest` is the text of the last action that is repeated, and `end` the time of the last entry."""
-
     entries: list[Entry] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)
     latest: str = ""
+    """The text of the last action that is repeated."""
     end: float = 0.0
+    """The time of the last entry."""
     names_masters: bool = False
 
 

@@ -86,7 +86,8 @@ class UserRequests:
 
     def note_unanswered(self, call: Call) -> None:
         """Notes the writes of a call that ends without knowing whether they were carried out."""
-        for id in [id for id, sent in self._writes.items() if sent.call is call]:
+        unanswered = [id for id, sent in self._writes.items() if sent.call is call]
+        for id in unanswered:
             sent = self._writes.pop(id)
             self._note(sent, {"since": sent.since, "text": f"{sent} (outcome unknown)", "writes": True})
 
