@@ -26,6 +26,8 @@ DIGESTING = (
     "cluster/_experiments/execution/source.py",
 )
 """These read all of the source, to pack it or to make a digest of it. That makes no test depend on each line."""
+_EXCUSES = '# mypy: disable-error-code="override,attr-defined,return"'
+"""A syntax tree lacks the comments that excuse errors of types, and with a probe a protocol's method is not empty."""
 _CACHES = ("cache", "lru_cache")
 _IMPORT = f"""
 try:
@@ -89,8 +91,7 @@ def cores_with_probes(root: Path, cores: list[str], layout: Layout) -> Iterator[
         _add_probes(tree, path, layout)
         _insert(tree.body, ast.parse(f"_usage_ = __import__({PROBE!r})").body)
         (root / path).rename(originals[root / path])
-        # The syntax tree has lost the comments that excuse errors of types.
-        (root / path).write_text(f'# mypy: disable-error-code="override,attr-defined"\n{ast.unparse(tree)}\n')
+        (root / path).write_text(f"{_EXCUSES}\n{ast.unparse(tree)}\n")
     try:
         yield
     finally:
