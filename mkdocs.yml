@@ -136,4 +136,5 @@ nav:
       - contributing/architecture.md
       - contributing/decisions.md
       - contributing/testing.md
+      - contributing/quick.md
       - contributing/component-checks.md

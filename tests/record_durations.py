@@ -21,9 +21,7 @@ from tests import lanes
 
 RECORDS = lanes.ROOT / "build/durations"
 RECORD = pytest.StashKey[int]()
-HEAD = (
-    "# CPU seconds, wall seconds, lane and file. `make durations` writes this, to order tests and for `make quick`.\n"
-)
+HEAD = "# CPU seconds, wall seconds, lane and file. `make durations` writes this, to order the tests of a lane.\n"
 PERF_EVENT_OPEN = {("linux", "x86_64"): 298, ("linux", "aarch64"): 241}
 SOFTWARE, TASK_CLOCK, INHERIT, EXCLUDE_KERNEL = 1, 1, 1 << 1, 1 << 5
 

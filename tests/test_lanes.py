@@ -1,15 +1,15 @@
-"""`make test-all` runs every lane, and `make quick` chooses what a change concerns and fails when a test fails."""
+"""`make test-all` runs every lane, and the lanes together run every test."""
 
 import itertools
 import os
 import re
 import shutil
-import subprocess  # noqa: TID251  # for make, git and pytest
+import subprocess  # noqa: TID251  # for make and pytest
 import sys
 
 import pytest
 
-from tests import lanes, quick, record_durations, skips
+from tests import lanes, record_durations, skips
 
 pytestmark = pytest.mark.slow
 
@@ -158,69 +158,3 @@ def test_a_test_that_swallows_its_timeout_is_ended(project):
     (project / "tests/test_hanging.py").write_text(SWALLOWS)
     status, text = python(project, "pytest")
     assert (status, "Timeout (0:00:00.15" in text, "in test_that_hangs" in text) == (1, True, True), text
-
-
-def test_quick_fails_when_a_test_fails(project):
-    (project / "tests/test_new.py").write_text(MARKED("proc") + FAILS)
-    status, text = python(project, "tests.quick", "1")
-    assert (status, "1 failed in" in text) == (1, True), text
-
-
-def test_quick_begins_no_test_after_its_time_and_names_the_file(project):
-    (project / "tests/test_architecture.py").write_text(PASSES)
-    (project / "tests/test_late.py").write_text(FAILS)
-    status, text = python(project, "pytest", "-p", "tests.quick", "--until", "0")
-    assert (status, "1 passed, 1 skipped" in text) == (0, True), text
-    assert "Left out for lack of time: 1 of the tests in tests/test_late.py" in text
-
-
-DURATIONS = {
-    "tests/test_architecture.py": 3.0,
-    "tests/cluster/course/labs/test_course.py": 9.0,
-    "tests/nodes/addons/dns/test_names.py": 0.5,
-    "tests/nodes/proxy/test_table.py": 2.0,
-    "tests/store/raft/test_log.py": 20.0,
-    "tests/store/raft/test_node.py": 10.0,
-}
-
-
-@pytest.mark.parametrize(
-    ("changed", "budget", "chosen"),
-    [
-        ("", 6, "architecture names table"),
-        ("", 4, "architecture names"),
-        ("store/raft/log.py", 6, "architecture log node"),
-        ("store/raft/new/thing.py", 34, "architecture node log names"),
-        ("tests/store/raft/test_log.py", 6, "architecture log"),
-        ("tests/store/raft/network.py", 6, "architecture node log"),
-        ("tests/store/raft/test_deleted.py", 4, "architecture names"),
-        ("labs/01-once/lab.yaml", 4, "architecture course"),
-    ],
-)
-def test_quick_takes_the_tests_of_a_change_and_then_the_cheapest(changed, budget, chosen):
-    files = quick.choose(list(DURATIONS), changed.split(), DURATIONS, budget)
-    assert [re.search(r"test_(\w+)\.py", file)[1] for file in files] == chosen.split()
-
-
-def test_a_change_is_what_is_not_pushed_or_else_the_last_commit(tmp_path):
-    def git(line):
-        identity = ("-c", "user.name=Ada", "-c", "user.email=ada@example.org", "-c", "commit.gpgsign=false")
-        subprocess.run(["git", *identity, *line.split()], cwd=tmp_path, check=True, capture_output=True)
-
-    def commit(name):
-        (tmp_path / name).write_text(name)
-        git(f"add {name}")
-        git(f"commit -m {name}")
-
-    assert quick.changed_files(tmp_path) == set()
-    git("init")
-    commit("a")
-    commit("b")
-    git("branch pushed")
-    git("branch --set-upstream-to pushed")
-    assert quick.changed_files(tmp_path) == {"b"}
-    commit("c")
-    commit("d")
-    (tmp_path / "a").write_text("edited")
-    (tmp_path / "e").write_text("new")
-    assert quick.changed_files(tmp_path) == {"a", "c", "d", "e"}

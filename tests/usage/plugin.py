@@ -19,6 +19,8 @@ from tests import lanes
 from tests.record_durations import cpu_seconds
 
 _WORKERS_OF_A_LANE = (usage_probe.WORKERS - 1) // len(lanes.LANES)
+_ENDED = (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED, pytest.ExitCode.NO_TESTS_COLLECTED)
+_BROKEN_FILES: list[str] = []
 
 
 @dataclass
@@ -100,6 +102,21 @@ class Recorder:
         packed = zlib.compress(marks.to_bytes(len(self._line), "little"), 1)
         os.write(self._log, marshal.dumps((item.nodeid, self._lane, self._has_failed, costs, packed)))
         return outcome
+
+
+def pytest_sessionfinish(session, exitstatus):
+    """A lane that was cut short has not recorded all its tests. That happens if a worker crashes or an import fails."""
+    has_crashed = getattr(session.config.pluginmanager.get_plugin("dsession"), "_failed_nodes_count", 0)
+    is_whole = exitstatus in _ENDED and not has_crashed and not _BROKEN_FILES
+    if is_whole and not hasattr(session.config, "workerinput"):
+        Path(usage_probe.__file__).with_name(f"ended-{session.config.getoption('--lane')}").touch()
+        if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:  # a few files need not have tests in each lane
+            session.exitstatus = pytest.ExitCode.OK
+
+
+def pytest_collectreport(report):
+    if report.failed:
+        _BROKEN_FILES.append(report.nodeid)
 
 
 def pytest_configure(config):

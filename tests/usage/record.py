@@ -14,7 +14,7 @@ from tests.usage.checkout import Versions
 
 PATH = "tests/usage/record.xz"
 OWN_ROW_FROM = 0.5
-"""A test with so many seconds of CPU gets a row. A lower number makes the choice finer and the file larger."""
+"""A test that takes so many seconds gets a row. A lower number makes the choice finer and the file larger."""
 OTHERS = ""
 """The name of the row for those tests of a file that have no other."""
 
@@ -137,9 +137,9 @@ def _merged(groups: dict[str, list[Measured]], wider) -> dict[str, list[Measured
     merged: dict[str, list[Measured]] = {}
     for name, group in groups.items():
         row = _row("", name, group)
-        is_costly = row.wall + row.shared_wall >= OWN_ROW_FROM
-        is_alone = row.wall < OWN_ROW_FROM and name != function_of(name)
-        merged.setdefault(name if is_costly and not is_alone else wider(name), []).extend(group)
+        # The cases of one test share their fixtures, but a file's other tests should not have to pay for those.
+        seconds = row.wall + row.shared_wall if name == function_of(name) else row.wall
+        merged.setdefault(name if seconds >= OWN_ROW_FROM else wider(name), []).extend(group)
     return merged
 
 

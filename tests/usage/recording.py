@@ -10,6 +10,7 @@ from pathlib import Path
 
 from cluster._base import compiled
 from cluster._base.compiled.build import SOURCES
+from tests.lanes import LANES
 from tests.usage import checkout
 from tests.usage.instrument import PROBE, Layout, cores_with_probes, instrument
 from tests.usage.record import Measured, Row, bits_of, rows_of
@@ -42,12 +43,14 @@ class Recording:
             names = [line.partition(" ")[2] for line in manifest.read_text().splitlines()]
             manifest.write_text("".join(f"{compiled.checksum(self.clone / name)} {name}\n" for name in names))
 
-    def run(self, files: list[str]) -> None:
-        """Runs the tests of these files, or all. The lanes run at once, so that no core waits."""
+    def run(self, files: list[str]) -> bool:
+        """Runs the tests of these files, or all, and returns whether each has had its turn.
+
+        The lanes run at once, so that no core waits."""
         options = " ".join(["-p tests.usage.plugin --tier fast --tier slow", *files])
-        self._make(
-            "--keep-going", "--output-sync", "--jobs=3", "timed-proc", "timed-plain", "timed-pure", f"MORE={options}"
-        )
+        targets = [f"timed-{lane}" for lane in LANES]
+        self._make("--keep-going", "--output-sync", f"--jobs={len(LANES)}", *targets, f"MORE={options}")
+        return all((self.probes / f"ended-{lane}").exists() for lane in LANES)
 
     def _make(self, *words: str, check: bool = False) -> None:
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "VENV"))}
