@@ -28,8 +28,10 @@ OUT_OF_SIGHT = {
     "cluster/_base/compiled/": ("tests/proc/test_installed.py",),
     "cluster/_entrances/browser/": ("tests/proc/test_static_page.py",),
     "cluster/_entrances/cli/startup/": ("tests/proc/test_installed.py", "tests/proc/test_launch_script.py"),
+    "nodes/_runtime/programs/nslookup.py": ("tests/kubectl/test_dns.py",),
+    "nodes/_runtime/programs/redis_cli.py": ("tests/proc/test_redis_client.py",),
 }
-"""These tests use those files in make, in a browser or in an installed copy, where there are no probes."""
+"""These tests use those files where no probe works: in make, a browser, an installed copy or a container's tool."""
 INSPECTING = ("tests/proc/test_imports.py", "tests/test_legacy.py", "tests/test_moved.py")
 """These tests look at modules without running them: at what they import, and at their names and arguments."""
 _READS_ALL = 500

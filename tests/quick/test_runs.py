@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 from tests.lanes import ROOT
+from tests.quick import impact
 from tests.quick.__main__ import FAILED, INCOMPLETE, MISUSED, PASSED
-from tests.usage import record
+from tests.usage import instrument, record
 
 pytestmark = pytest.mark.slow
 
@@ -93,3 +94,9 @@ def test_make_tells_an_incomplete_run_from_a_failed_one(project):
 
 def test_the_record_is_under_a_megabyte():
     assert (ROOT / record.PATH).stat().st_size < 1_000_000
+
+
+def test_the_tables_of_special_tests_name_files_that_exist():
+    tied = [test for tests in impact.OUT_OF_SIGHT.values() for test in tests]
+    paths = [*impact.EVERYTHING, *impact.INSPECTING, *impact.OUT_OF_SIGHT, *tied, *instrument.DIGESTING]
+    assert [path for path in paths if not (ROOT / path).exists()] == []

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.lanes import ROOT
+from tests.lanes import ROOT, all_files
 from tests.quick.change import Change
 from tests.quick.choice import Chooser
 from tests.usage import checkout
@@ -38,12 +38,15 @@ def renewed(record: Record, recording: Recording) -> Record:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.usage", description=__doc__)
     parser.add_argument("--all", action="store_true", help="run all tests, and keep nothing of the old record")
+    parser.add_argument("files", nargs="*", metavar="FILE", help="run this file of tests too, as after a skip")
     options = parser.parse_args()
     if checkout.git(ROOT, "status", "--porcelain", "--", ".", f":!{PATH}") != "":
         sys.exit("The record is made for a commit; commit or stash your changes first.")
+    if unknown := set(options.files) - set(all_files()):
+        parser.error(f"{min(unknown)} is no file of tests; give its path from the top of the checkout")
     is_whole = options.all or not (ROOT / PATH).exists()
     record = Record() if is_whole else Record.read(ROOT / PATH)
-    files = [] if is_whole else stale_files(ROOT, record)
+    files = [] if is_whole else sorted({*options.files, *stale_files(ROOT, record)})
     if not is_whole and not files:
         print("The record is up to date.")
         return

@@ -29,12 +29,10 @@ DIGESTING = (
 _EXCUSES = '# mypy: disable-error-code="override,attr-defined,return"'
 """A syntax tree lacks the comments that excuse errors of types, and with a probe a protocol's method is not empty."""
 _CACHES = ("cache", "lru_cache")
-_IMPORT = f"""
-try:
-    import {PROBE} as _usage_
-except ImportError:
-    __import__("sys").path.append({{folder!r}})
-    import {PROBE} as _usage_
+_IMPORT = """
+if {probe!r} not in __import__("sys").modules:
+    __import__("sys").path.append({folder!r})
+_usage_ = __import__({probe!r})
 """
 _AROUND_MODULE = """
 _usage_line_ = None if __name__ == "__main__" else _usage_.enter({unit}, {line})
@@ -69,7 +67,9 @@ def instrument(root: Path, files: list[str], folder: Path) -> Layout:
     """Writes the byte code of the clone's files, and into the folder the probe's module and its empty table."""
     layout = Layout()
     for path in files:
-        if path.endswith(".py") and not is_loaded_by_pytest(path):
+        # A program outside of a package is run from its text, and its folder is data that must not get byte code.
+        is_module = "/" not in path or (root / path).with_name("__init__.py").exists()
+        if path.endswith(".py") and is_module and not is_loaded_by_pytest(path):
             _write_bytecode(root, path, layout, folder)
     folders = {f"{parent}/" for path in files for parent in PurePosixPath(path).parents[:-1]}
     readable = {name: layout.unit(name) for name in sorted({*files, *folders})}
@@ -83,13 +83,13 @@ def instrument(root: Path, files: list[str], folder: Path) -> Layout:
 
 
 @contextmanager
-def cores_with_probes(root: Path, cores: list[str], layout: Layout) -> Iterator[None]:
+def cores_with_probes(root: Path, cores: list[str], layout: Layout, folder: Path) -> Iterator[None]:
     """Gives the cores' files probes for the time of the block, in which they are to be compiled."""
     originals = {root / path: (root / path).with_suffix(".original") for path in cores}
     for path in cores:
         tree = ast.parse((root / path).read_bytes())
         _add_probes(tree, path, layout)
-        _insert(tree.body, ast.parse(f"_usage_ = __import__({PROBE!r})").body)
+        _insert(tree.body, ast.parse(_IMPORT.format(probe=PROBE, folder=str(folder))).body)
         (root / path).rename(originals[root / path])
         (root / path).write_text(f"{_EXCUSES}\n{ast.unparse(tree)}\n")
     try:
@@ -110,7 +110,7 @@ def _write_bytecode(root: Path, path: str, layout: Layout, folder: Path) -> None
     entering, block = _statements(_AROUND_MODULE.format(unit=layout.unit(module), line=layout.line(module)), 1)
     start = _start_of(tree.body)
     block.body += tree.body[start:]
-    tree.body[start:] = [*_statements(_IMPORT.format(folder=str(folder)), 1), entering, block]
+    tree.body[start:] = [*_statements(_IMPORT.format(probe=PROBE, folder=str(folder)), 1), entering, block]
     code = compile(tree, str(source), "exec", dont_inherit=True)
     status = source.stat()
     head = importlib.util.MAGIC_NUMBER + struct.pack("<III", 0, int(status.st_mtime), status.st_size)

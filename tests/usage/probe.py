@@ -20,17 +20,23 @@ import os
 import resource
 import sys
 
+del sys.modules["resource"]  # a test shows that the simulator does without it
+
 _NO_WORKER = 1 << 50
 _FOLDER = os.path.dirname(os.path.abspath(__file__))
-_COPYING = ("importlib", "linecache.py", "shutil.py", "zipfile", "tarfile.py", "compileall.py", "_pytest")
-"""These read Python files to run, show or copy them, so what is in the files matters only if it runs."""
+_SHOWING = ("linecache.py", "compileall.py", "_pytest")
+_COPYING = ("shutil.py", "zipfile", "tarfile.py")
+"""These read Python files to show or copy them, so what is in our source matters to them only if it runs."""
 _PATH_EVENTS = {"open", "os.listdir", "os.scandir", "cpython.run_file"}
 _ARGUMENT_EVENTS = {"subprocess.Popen", "os.exec", "os.posix_spawn"}
 
 with open(os.path.join(_FOLDER, "layout"), "rb") as _file:
     ROOT, WIDTH, WORKERS, _FILES, _DIGESTING = marshal.loads(_file.read())
-with open(os.path.join(_FOLDER, "marks"), "r+b") as _file:
-    _table = memoryview(mmap.mmap(_file.fileno(), 0))
+try:
+    with open(os.path.join(_FOLDER, "marks"), "r+b") as _file:
+        _table = memoryview(mmap.mmap(_file.fileno(), 0))
+except OSError:  # an interpreter that starts inside a container cannot write the file, so its marks are lost
+    _table = memoryview(mmap.mmap(-1, os.path.getsize(os.path.join(_FOLDER, "marks"))))
 
 
 def line_at(number):
@@ -86,7 +92,7 @@ def cached(unit, own_line):
             finally:
                 leave(entered)
 
-        for name in ("cache_clear", "cache_info", "cache_parameters"):
+        for name in ("cache_clear", "cache_info", "cache_parameters", "__wrapped__"):
             setattr(probed, name, getattr(function, name))
         return probed
 
@@ -138,8 +144,12 @@ def _is_incidental(name):
         file = frame.f_code.co_filename
         if file.startswith(ROOT) and "site-packages" not in file:
             return is_source and file[len(ROOT) :].startswith(_DIGESTING)
+        if any(word in file for word in _SHOWING):
+            return True
+        if "importlib" in file:
+            return is_source or name.endswith("/")
         if any(word in file for word in _COPYING):
-            return is_source or "shutil.py" not in file
+            return is_source
         frame = frame.f_back
     return False
 

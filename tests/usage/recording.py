@@ -36,7 +36,7 @@ class Recording:
         """The library's manifest has to name the true text, or the clone would refuse the library as out of date."""
         (libraries,) = self.clone.glob(".venv/lib/*/site-packages")
         (libraries / f"{PROBE}.pth").write_text(f"{self.probes}\nimport {PROBE}\n")
-        with cores_with_probes(self.clone, SOURCES, self.layout):
+        with cores_with_probes(self.clone, SOURCES, self.layout, self.probes):
             self._make("cores", check=True)
         manifest = self.clone / compiled.LIBRARY / compiled.MANIFEST
         if manifest.exists():
@@ -44,12 +44,9 @@ class Recording:
             manifest.write_text("".join(f"{compiled.checksum(self.clone / name)} {name}\n" for name in names))
 
     def run(self, files: list[str]) -> bool:
-        """Runs the tests of these files, or all, and returns whether each has had its turn.
-
-        The lanes run at once, so that no core waits."""
+        """Runs the tests of these files, or all, and returns whether each has had its turn."""
         options = " ".join(["-p tests.usage.plugin --tier fast --tier slow", *files])
-        targets = [f"timed-{lane}" for lane in LANES]
-        self._make("--keep-going", "--output-sync", f"--jobs={len(LANES)}", *targets, f"MORE={options}")
+        self._make("lanes", f"MORE={options}")
         return all((self.probes / f"ended-{lane}").exists() for lane in LANES)
 
     def _make(self, *words: str, check: bool = False) -> None:
