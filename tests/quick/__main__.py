@@ -59,6 +59,7 @@ def main() -> int:
     announce(choice)
     rows = choice.rows + choice.stale_rows
     if options.list:
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # for `| head`
         print(*(f"{row.wall + row.shared_wall:6.1f} s  {row}" for row in rows), sep="\n")
         return PASSED
     is_clean = lint()

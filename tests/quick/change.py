@@ -37,6 +37,13 @@ class Change:
     added_or_removed: set[str] = field(default_factory=set)
     edits: list[Edit] = field(default_factory=list)
 
+    def without(self, other: "Change") -> "Change":
+        known = set(other.edits)
+        edits = [edit for edit in self.edits if edit not in known]
+        added_or_removed = self.added_or_removed - other.added_or_removed
+        files = {*self.files} - {*other.files} | {edit.path for edit in edits} | added_or_removed
+        return Change(sorted(files), added_or_removed, edits)
+
 
 def base_of(root: Path) -> str:
     """Returns the commit before the change. The change is what is not committed or pushed, or else the last commit."""

@@ -46,15 +46,14 @@ class Chooser:
 
     def choose(self, change: Change) -> Choice:
         suite = Suite(self._record, list(self.versions))
-        drift = self.change_between(self._record.versions, self.versions)
+        drift = self.change_between(self._record.versions, self.versions).without(change)
         impact, stale = (impact_of(each, suite, self._references) for each in (change, drift))
         rows = self._ordered(impact, suite)
         taken = set(rows)
         stale_rows = [row for row in self._ordered(stale, suite) if row not in taken]
         cheapest = [suite.cheapest(hit.rows) for hit in impact.hits if hit.weight >= 1]
         essential = {suite.rows[number] for each in cheapest for number in bits_of(each)}
-        stale_files = [path for path in drift.files if path not in change.files]
-        return Choice(suite, change, impact, rows, stale_rows, stale_files, essential & taken)
+        return Choice(suite, change, impact, rows, stale_rows, drift.files, essential & taken)
 
     def _ordered(self, impact: Impact, suite: Suite) -> list[Row]:
         numbered = order.chances(impact.hits, suite, self._references)

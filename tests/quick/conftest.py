@@ -68,6 +68,16 @@ def in_fixture():
 
 def unused():
     return 4
+
+
+def in_thread():
+    return 5
+
+
+@cache
+def waiting(thread):
+    thread.start()
+    thread.join()
 """,
     "tests/test_cached.py": "from shop import prices\n\n\ndef test_it():\n    assert prices.factor() == 119\n",
     "tests/test_cached_again.py": "from shop import prices\n\n\ndef test_it():\n    assert prices.factor() > 0\n",
@@ -104,6 +114,15 @@ CODE = "import os, shop.prices as p; print(p.in_child(), flush=True); os.kill(os
 def test_it():
     assert subprocess.run([sys.executable, "-S", "-c", CODE], env={}, capture_output=True).stdout == b"1\\n"
 """.replace("PROC", "proc"),  # so that this folder is not taken for one that has the marker
+    "tests/test_thread.py": """
+from threading import Thread  # noqa: TID251
+
+from shop import prices
+
+
+def test_it():
+    prices.waiting(Thread(target=prices.in_thread))
+""",
     "tests/test_fork.py": """
 import os
 

@@ -35,7 +35,7 @@ OUT_OF_SIGHT = {
 INSPECTING = ("tests/proc/test_imports.py", "tests/test_legacy.py", "tests/test_moved.py")
 """These tests look at modules without running them: at what they import, and at their names and arguments."""
 _READS_ALL = 500
-"""A row that reads more Python files than this checks their text, and does not run them."""
+"""A file of tests that reads more Python files than this checks their text, and does not run them."""
 _MOST_DEFINITIONS = 4000
 """A change that reaches more is taken to reach every test, which saves the time to follow it."""
 _UNLIKELY, _POSSIBLE = 0.02, 0.2
@@ -117,8 +117,8 @@ class Suite:
     @cached_property
     def reading_all(self) -> int:
         texts = [users for unit, users in self.record.users.items() if unit.endswith(".py")]
-        counts = Counter(number for users in texts for number in bits_of(users))
-        return sum(1 << number for number, count in counts.items() if count > _READS_ALL)
+        counts = Counter(self.rows[number].file for users in texts for number in bits_of(users))
+        return sum(1 << number for number, row in enumerate(self.rows) if counts[row.file] > _READS_ALL)
 
     def of_module(self, path: str) -> int:
         """Returns the rows that run or import a module, or else those of the nearest modules that import it."""
@@ -192,8 +192,9 @@ class _Search:
         before = len(self._impact.hits) + len(self._waiting)
         for unit in units:
             users = self._users.get(unit, 0)
-            self._hit(users & ~self._suite.reading_all, 1.0 if unit == path else _POSSIBLE, path)
-            self._hit(users & self._suite.reading_all, _UNLIKELY)
+            checking_text = self._suite.reading_all if path.endswith(".py") else 0
+            self._hit(users & ~checking_text, 1.0 if unit == path else _POSSIBLE, path)
+            self._hit(users & checking_text, _UNLIKELY)
             self._reach_owners(unit, 1.0)
         if path in EVERYTHING:
             self._hit(self._suite.below(""), _POSSIBLE)
@@ -229,14 +230,17 @@ class _Search:
             return
         owning = self._references.definitions(edit.path).get(owner)
         is_called = any(word in each.after.words() for each in self._change.edits if each.after and each != edit)
-        if edit.after and owning and (owning.has_bases() or word.startswith("__") or not is_called):
+        if not (edit.after and owning):
+            return
+        has_namesake = any(unit.endswith(f".{word}") and unit != edit.unit for unit in self._users)
+        if (owning.has_bases() and has_namesake) or word.startswith("__") or not is_called:
             self._reach(edit.path, owner, _POSSIBLE)
 
     def _import_once(self, path: str) -> None:
         """A mistake can keep a module from being imported, which any one of its users shows."""
         if path not in self._imported:
             self._imported.add(path)
-            self._hit(self._suite.cheapest(self._suite.of_module(path)), _UNLIKELY, path)
+            self._hit(self._suite.cheapest(self._suite.of_module(path)), _UNLIKELY**2, path)
 
     # ── what it reaches ──────────────────────────────────────────────────────────────────────────────────────
 
@@ -274,7 +278,7 @@ class _Search:
         is_fixture = definition is not None and "fixture" in definition.decorators()
         if is_fixture or name in (MODULE, "pytestmark") or name.startswith("pytest_"):
             self._hit(self._suite.below(path), weight)
-        self._hit(self._suite.cheapest(self._suite.below(path)), weight * _UNLIKELY)
+        self._hit(self._suite.cheapest(self._suite.below(path)), weight * _UNLIKELY**2)  # it is imported
         self._reach_all(self._references.mentioning(path, top), weight)
 
     def _reach_owners(self, unit: str, weight: float) -> None:

@@ -12,7 +12,7 @@ from tests.usage.record import Measured, Record, Row, rows_of
 pytestmark = pytest.mark.slow
 
 PRICES = "shop/prices.py"
-ALL = {"cached", "cached_again", "cart", "child", "fixture", "fork", "sizes"}
+ALL = {"cached", "cached_again", "cart", "child", "fixture", "fork", "sizes", "thread"}
 
 
 def record_of(project):
@@ -68,6 +68,12 @@ def test_a_change_leads_to_its_users(project, path, old, new, chosen):
     project.replace(path, old, new)
     choice = choice_of(project)
     assert (likely(choice), choice.stale_rows) == (chosen, [])
+
+
+def test_what_another_thread_runs_meanwhile_is_no_part_of_a_cached_function(project):
+    known = record_of(project)
+    assert (bool(known.users[f"{PRICES}::in_thread"]), f"{PRICES}::in_thread" in known.owners) == (True, False)
+    assert known.owners[f"{PRICES}::tax"] == [f"{PRICES}::factor"]
 
 
 def test_a_changed_or_new_test_comes_first_and_alone(project):

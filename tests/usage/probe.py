@@ -19,6 +19,7 @@ import mmap
 import os
 import resource
 import sys
+from _thread import get_ident
 
 del sys.modules["resource"]  # a test shows that the simulator does without it
 
@@ -60,11 +61,26 @@ def become_worker(number):
     line = _lines[0] = line_at(number)
 
 
+class _SharedLine:
+    """Takes the marks while a module is imported or a cached function runs. Other threads have no part in that."""
+
+    __slots__ = ("number", "outer", "thread")
+
+    def __init__(self, number, outer):
+        self.number, self.outer, self.thread = number, outer, get_ident()
+
+    def __setitem__(self, unit, mark):
+        if self.thread == get_ident():
+            _table[self.number * WIDTH + unit] = mark
+        else:
+            self.outer[unit] = mark
+
+
 def enter(unit, own_line):
     """Marks a module or a cached function, and sends all further marks to its line. Returns what `leave` needs."""
     global line
     line[unit] = 1
-    entered = line = line_at(own_line)
+    entered = line = _SharedLine(own_line, line)
     _lines.append(entered)
     return entered
 
@@ -72,11 +88,9 @@ def enter(unit, own_line):
 def leave(entered):
     """Threads may leave in another order than they have entered."""
     global line
-    if _lines[-1] is entered:
-        _lines.pop()
-    else:
-        _lines[:] = [each for each in _lines if each is not entered]
-    line = _lines[-1]
+    if entered is not None:  # a module that runs as a program has not entered
+        _lines.remove(entered)
+        line = _lines[-1]
 
 
 def cached(unit, own_line):
