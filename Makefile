@@ -63,9 +63,10 @@ test-rest: cores bytecode
 soak: cores bytecode
 	@$(BIN)/python -m tests.soak --jobs $$(($(JOBS) + 1)) $(if $(SEEDS),--seeds $(SEEDS)) $(ARGS)
 
-# Tests on real processes often wait, so plain and pure run beside them.
+# Tests on real processes often wait, so plain and pure run beside them. In the slow tier they do so one after the
+# other, because a long test would reach its timeout on a smaller share of a core.
 lanes:
-	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-proc timed-plain timed-pure
+	+@$(MAKE) $(SIDE_BY_SIDE) --jobs $(if $(filter-out fast,$(TIERS)),2,3) timed-proc timed-plain timed-pure
 
 timed-%:
 	+@began=$$(date +%s); $(MAKE) --assume-old cores --assume-old bytecode $*; status=$$?; \

@@ -94,7 +94,8 @@ class Runner:
                     self._start(taken)
                 if not self._jobs:
                     break
-                time.sleep(_PAUSE)
+                with suppress(subprocess.TimeoutExpired):
+                    self._jobs[0].process.wait(_PAUSE)
                 for job in list(self._jobs):
                     self._watch(job)
         finally:

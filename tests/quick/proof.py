@@ -80,13 +80,13 @@ def main() -> None:
     planting.add_argument("--seed", type=int, default=0)
     planting.add_argument("--first", type=int, default=0, help="begin with the mistake of this number")
     planting.add_argument("--count", type=int, default=60)
-    planting.add_argument("--rest", action="store_true", help="run all chosen tests, which decides the undecided")
+    planting.add_argument("--limit", default=str(LIMIT_SECONDS), help="seconds for each; `inf` leaves none undecided")
     replaying = kinds.add_parser("commits")
     replaying.add_argument("--count", type=int, default=50)
     replaying.add_argument("--cores", type=int, default=2)
     options = parser.parse_args()
     if options.kind == "mistakes":
-        mistakes(options.seed, options.first, options.count, ["--rest"] if options.rest else [])
+        mistakes(options.seed, options.first, options.count, [f"--limit={options.limit}"])
     else:
         commits(options.count, options.cores)
 
