@@ -12,7 +12,7 @@ from tests.quick.references import References, module_of
 from tests.usage.record import Row, bits_of
 
 _WEIGHED = 100
-"""Only for so many of the heaviest hits are the rows told apart, since that takes time."""
+"""Rows get different shares only for so many of the heaviest hits, since that takes time."""
 _SECONDS_TO_BEGIN = 1.0
 """About what it costs to import a file of tests. It keeps the cheapest rows from coming first for that alone."""
 
