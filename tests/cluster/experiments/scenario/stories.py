@@ -19,7 +19,7 @@ from cluster._experiments.scenario.model import CheckSpec, ClusterShape, Scenari
 from cluster._experiments.scenario.sections import READS, STORE_OPTIONS, WORKLOADS
 from cluster._experiments.scenario.target import parse as target
 from cluster._experiments.scenario.target_kinds import ON_MEMBERS, ON_WORKERS
-from cluster._experiments.scenario.target_semantics import MIN_SHAPE_SIZES, OVERLAPPING
+from cluster._experiments.scenario.target_semantics import _FIELDS_OF_WAYS, MIN_SHAPE_SIZES, OVERLAPPING
 
 MASTERS, WORKERS, ZONES = 5, 6, ("a", "b")
 TARGETS = (
@@ -142,6 +142,8 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args |= {"mode": "", "way": args["way"].replace("permissions", "full")}
     if action == "restart" and args["way"] == "graceful":
         args |= {"targets": (target("worker-0"),), "containers": (), "disk": "keep"}
+    if action == "poweroff" and args["way"] == "graceful":  # the reader refuses what only an abrupt end would use
+        args |= {name: table[name].default for name in _FIELDS_OF_WAYS[action]}
     if action == "loseDisk":
         args["targets"] = (target("one of members"),)
     if action == "heal":
