@@ -6,6 +6,7 @@ linter. `commits` takes each of the last commits to the source as the change, an
 
 import argparse
 import json
+import signal
 import statistics
 import subprocess  # noqa: TID251  # for `make quick`
 import sys
@@ -24,13 +25,17 @@ from tests.usage.record import Record
 CAUGHT, SURVIVED, UNUSED, UNDECIDED = "caught", "all chosen tests pass", "no test runs it", "undecided"
 
 
-def try_mistake(mutant: mutants.Mutant, options: list[str]) -> tuple[str, dict]:
+def try_mistake(mutant: mutants.Mutant, patience: float | None) -> tuple[str, dict]:
     file = ROOT / mutant.path
     original = file.read_bytes()
     LAST_RUN.unlink(missing_ok=True)
     try:
         file.write_bytes(mutant.source)
-        subprocess.run([sys.executable, "-m", "tests.quick", *options], cwd=ROOT, stdout=subprocess.DEVNULL)
+        with subprocess.Popen([sys.executable, "-m", "tests.quick"], cwd=ROOT, stdout=subprocess.DEVNULL) as run:
+            try:
+                run.wait(patience)
+            except subprocess.TimeoutExpired:
+                run.send_signal(signal.SIGINT)
     finally:
         file.write_bytes(original)
     facts = json.loads(LAST_RUN.read_text())
@@ -41,14 +46,14 @@ def try_mistake(mutant: mutants.Mutant, options: list[str]) -> tuple[str, dict]:
     return (UNDECIDED if facts["left_rows"] else SURVIVED), facts
 
 
-def mistakes(seed: int, first: int, count: int, options: list[str]) -> None:
+def mistakes(seed: int, first: int, count: int, patience: float | None) -> None:
     if checkout.git(ROOT, "status", "--porcelain"):
         sys.exit("This clone has changes of its own; commit them, or use another clone.")
     verdicts, seconds = Counter(), []
     drawn = enumerate(mutants.draw(ROOT, list(checkout.versions_at(ROOT, "HEAD")), seed))
     for number, mutant in islice(drawn, first, first + count):
         began = time.monotonic()
-        verdict, facts = try_mistake(mutant, options)
+        verdict, facts = try_mistake(mutant, patience)
         verdicts[verdict] += 1
         if verdict == CAUGHT:
             seconds.append(facts["first_failure_after"])
@@ -80,13 +85,13 @@ def main() -> None:
     planting.add_argument("--seed", type=int, default=0)
     planting.add_argument("--first", type=int, default=0, help="begin with the mistake of this number")
     planting.add_argument("--count", type=int, default=60)
-    planting.add_argument("--limit", default=str(LIMIT_SECONDS), help="seconds for each; `inf` leaves none undecided")
+    planting.add_argument("--patience", type=float, metavar="SECONDS", help="interrupt each run after this time")
     replaying = kinds.add_parser("commits")
     replaying.add_argument("--count", type=int, default=50)
     replaying.add_argument("--cores", type=int, default=2)
     options = parser.parse_args()
     if options.kind == "mistakes":
-        mistakes(options.seed, options.first, options.count, [f"--limit={options.limit}"])
+        mistakes(options.seed, options.first, options.count, options.patience)
     else:
         commits(options.count, options.cores)
 
