@@ -3,6 +3,7 @@
 import ast
 import copy
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -23,8 +24,8 @@ class Mutant:
     line: int
     before: str
     after: str
-    source: bytes
-    """The whole file with the mistake."""
+    start: int
+    """The place of `before` in the file, in bytes."""
 
     def __str__(self) -> str:
         return f"{self.path}:{self.line}: {' '.join(self.before.split())[:50]} -> {self.after[:50]}"
@@ -40,6 +41,28 @@ def draw(root: Path, files: list[str], seed: int) -> Iterator[Mutant]:
         source = (root / path).read_bytes()
         if mistakes := list(_mistakes(ast.parse(source))):
             yield _mutant(path, source, *random.choice(mistakes))
+
+
+@contextmanager
+def planted(root: Path, mutants: list[Mutant]) -> Iterator[None]:
+    """Writes the mistakes into their files for a while. Later places come first, so that no other place moves."""
+    originals = {mutant.path: (root / mutant.path).read_bytes() for mutant in mutants}
+    sources = dict(originals)
+    for mutant in sorted(mutants, key=lambda mutant: -mutant.start):
+        head, tail = sources[mutant.path][: mutant.start], sources[mutant.path][mutant.start :]
+        if not tail.startswith(mutant.before.encode()):
+            raise ValueError(f"{mutant} overlaps another mistake; plant them apart")
+        sources[mutant.path] = head + mutant.after.encode() + tail.removeprefix(mutant.before.encode())
+    try:
+        _write(root, sources)
+        yield
+    finally:
+        _write(root, originals)
+
+
+def _write(root: Path, sources: dict[str, bytes]) -> None:
+    for path, source in sources.items():
+        (root / path).write_bytes(source)
 
 
 def _mistakes(tree: ast.Module) -> Iterator[tuple[ast.AST, str]]:
@@ -74,4 +97,4 @@ def _mutant(path: str, source: bytes, node: ast.AST, text: str) -> Mutant:
     lines = source.splitlines(keepends=True)
     start = sum(map(len, lines[: node.lineno - 1])) + node.col_offset
     end = sum(map(len, lines[: node.end_lineno - 1])) + node.end_col_offset
-    return Mutant(path, node.lineno, source[start:end].decode(), text, source[:start] + text.encode() + source[end:])
+    return Mutant(path, node.lineno, source[start:end].decode(), text, start)
