@@ -12,7 +12,7 @@ CORES = $(if $(shell $(BIN)/python -m cluster._base.compiled.build --list),compi
 INSTALL := CAPSTAN_VENV="$(VENV)" $(PYTHON) -m tests.install
 # `make test IMITATE=mac` runs the tests in the imitation of macOS.
 IMITATION := $(if $(IMITATE),env PYTHONPATH="$(CURDIR)/tests/$(IMITATE)/site:$(CURDIR)")
-PYTEST := $(IMITATION) $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
+PYTEST := $(IMITATION) $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10 --hypothesis-seed $(SEED)
 # Each lane leaves what its tests cost in build/durations.
 MORE = -p tests.record_durations $(TIERS:%=--tier %)
 # The fast tier needs few libraries and no compiler. It uses compiled cores only if they are there.

@@ -47,7 +47,8 @@ class Chooser:
     def choose(self, change: Change) -> Choice:
         suite = Suite(self._record, list(self.versions))
         drift = self.change_between(self._record.versions, self.versions).without(change)
-        impact, stale = (impact_of(each, suite, self._references) for each in (change, drift))
+        impact = impact_of(change, suite, self._references, drift.edits)
+        stale = impact_of(drift, suite, self._references)
         rows = self._ordered(impact, suite)
         taken = set(rows)
         stale_rows = [row for row in self._ordered(stale, suite) if row not in taken]

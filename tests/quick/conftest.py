@@ -152,7 +152,8 @@ class Project:
 
     def run(self, *words, **variables):
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "MAKE"))}
-        environment |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_PLUGINS": "pytest_timeout", **variables}
+        plugins = "pytest_timeout,_hypothesis_pytestplugin"
+        environment |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_PLUGINS": plugins, **variables}
         return subprocess.run(words, cwd=self.root, env=environment, capture_output=True, text=True)
 
     def git(self, line):

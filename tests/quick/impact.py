@@ -10,6 +10,7 @@ So the rows are those that ran `start`, or a method of `Settings`. The module's 
 
 import ast
 from collections import Counter, deque
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import PurePosixPath
@@ -139,15 +140,16 @@ def is_test_file(path: str) -> bool:
     return is_loaded_by_pytest(path) and PurePosixPath(path).match("test_*.py")
 
 
-def impact_of(change: Change, suite: Suite, references: References) -> Impact:
-    return _Search(change, suite, references).run()
+def impact_of(change: Change, suite: Suite, references: References, drift: Sequence[Edit] = ()) -> Impact:
+    """`drift` has the other definitions that have changed since the record."""
+    return _Search(change, suite, references, drift).run()
 
 
 class _Search:
     """A search by breadth through the definitions. Each step away from the change halves the weight."""
 
-    def __init__(self, change: Change, suite: Suite, references: References) -> None:
-        self._change, self._suite, self._references = change, suite, references
+    def __init__(self, change: Change, suite: Suite, references: References, drift: Sequence[Edit]) -> None:
+        self._change, self._suite, self._references, self._drift = change, suite, references, drift
         self._users, self._owners = suite.record.users, suite.record.owners
         self._impact = Impact()
         self._waiting: deque[tuple[str, str, float]] = deque()
@@ -258,6 +260,20 @@ class _Search:
             self._reach_owners(f"{path}::{name}", weight)
             if name not in definitions or definitions[name].kind != FUNCTION:
                 self._visit_name(path, name, definitions, weight)
+            elif not self._users.get(f"{path}::{name}"):
+                self._reach_all(self._newer_callers(name), weight)
+
+    def _newer_callers(self, name: str) -> list[tuple[str, str]]:
+        """If no recorded test has run a function, only code that is newer than the record can lead a test to it."""
+        return sorted({place for word in name.split(".") for place in self._drift_by_word.get(word, ())})
+
+    @cached_property
+    def _drift_by_word(self) -> dict[str, list[tuple[str, str]]]:
+        places: dict[str, list[tuple[str, str]]] = {}
+        for edit in self._drift:
+            for word in edit.after.words() if edit.after else ():
+                places.setdefault(word, []).append((edit.path, edit.name))
+        return places
 
     def _visit_name(self, path: str, name: str, definitions: dict[str, Definition], weight: float) -> None:
         if name not in definitions and "." in name:

@@ -56,6 +56,26 @@ def cpu_of(rows: list[Row]) -> float:
     return seconds_of(rows, lambda row: (row.cpu, row.shared_cpu))
 
 
+def next_job(waiting: list[Row], wanted: float, left: float) -> list[Row]:
+    """Returns the next rows that run on the same cores and take about the wanted time, file by file.
+
+    A later row of the same file comes along if it costs less than the fixtures that it would have to set up again."""
+    taken: list[Row] = []
+    is_full = False
+    for row in waiting:
+        if taken and row.is_compiled != taken[0].is_compiled:
+            continue
+        saves_fixtures = row.wall < row.shared_wall and any(row.file == each.file for each in taken)
+        if is_full and not saves_fixtures:
+            continue
+        if seconds_of([*taken, row]) <= (left if saves_fixtures or not taken else wanted):
+            taken.append(row)
+        elif taken:
+            is_full = True
+    files = list(dict.fromkeys(row.file for row in taken))
+    return sorted(taken, key=lambda row: files.index(row.file))
+
+
 @dataclass
 class _Job:
     rows: list[Row]
@@ -112,22 +132,12 @@ class Runner:
         return len(self._jobs) <= self.cores and sum(job.load for job in self._jobs) < self.cores - 0.4
 
     def _take(self, waiting: list[Row]) -> list[Row]:
-        """Removes the next rows that run on the same cores and can end in time, and returns them file by file."""
         left = self.limit - self._elapsed() - _SECONDS_TO_START
         shortest, longest = _SECONDS_OF_A_JOB
-        wanted = min(left, max(shortest, min(longest, self._elapsed() / 2)))
-        taken: list[Row] = []
-        for row in waiting:
-            if taken and row.is_compiled != taken[0].is_compiled:
-                continue
-            if seconds_of([*taken, row]) <= (wanted if taken else left):
-                taken.append(row)
-            elif taken:
-                break
+        taken = next_job(waiting, wanted=min(left, max(shortest, min(longest, self._elapsed() / 2))), left=left)
         for row in taken:
             waiting.remove(row)
-        files = list(dict.fromkeys(row.file for row in taken))
-        return sorted(taken, key=lambda row: files.index(row.file))
+        return taken
 
     def _start(self, rows: list[Row]) -> None:
         self._started += 1
@@ -144,6 +154,7 @@ class Runner:
         }
         (folder / "job").write_text(json.dumps(job))
         options = ["-q", "--tb=short", "-p", "no:cacheprovider", "-p", plugin.__name__, f"--job={folder / 'job'}"]
+        options.append("--hypothesis-seed=0")  # as in `make test`
         cores = {compiled.VARIABLE: compiled.COMPILED} if rows[0].is_compiled and not compiled.obstacle() else {}
         with (folder / "output").open("wb") as output:
             process = subprocess.Popen(

@@ -4,6 +4,7 @@ import pytest
 
 from tests.quick.change import base_of
 from tests.quick.choice import Chooser
+from tests.quick.jobs import next_job
 from tests.quick.order import ordered
 from tests.usage import checkout, record
 from tests.usage.__main__ import stale_files
@@ -119,6 +120,17 @@ def test_a_stale_record_finds_a_new_caller_and_a_renewal_runs_only_its_file(proj
     assert likely(choice_of(project)) == {"child", "fork", "cached", "cached_again"}
 
 
+def test_a_function_that_is_newer_than_the_record_leads_to_the_tests_of_its_callers_first(project):
+    new = "def inner():\n    return 7\n\n\ndef outer():\n    return inner()\n\n\ndef in_fork():\n    return outer() - 5"
+    project.replace(PRICES, "def in_fork():\n    return 2", new)
+    project.replace("shop/limits.py", "MOST = 3", "MOST = 4")
+    project.write("tests/test_new.py", "from shop import prices\n\n\ndef test_new():\n    assert prices.outer() == 7\n")
+    project.commit()
+    project.git("branch --unset-upstream")
+    project.replace(PRICES, "return 7", "return 8")
+    assert likely(choice_of(project)) == {"fork", "new"}
+
+
 def test_a_version_that_the_clone_lacks_counts_as_changed_throughout(project):
     known = record_of(project)
     known.versions[PRICES] = "0" * checkout.ID_LENGTH
@@ -143,6 +155,14 @@ def test_the_likely_and_cheap_come_first_and_the_cases_of_a_test_are_spread():
     other, costly, unlikely = Row("b", "", 1, 1), Row("c", "", 30, 30), Row("d", "", 1, 1)
     chances = {unlikely: 0.01, costly: 1.0, other: 0.9, cases[0]: 1.0, cases[1]: 1.0}
     assert ordered(chances) == [cases[0], other, cases[1], costly, unlikely]
+
+
+def test_a_job_takes_along_the_rows_that_share_its_costly_fixture_as_far_as_the_time_allows():
+    first, cheap, costly = (Row("browser", name, 0, wall, 0, 60) for name, wall in [("a", 5), ("b", 20), ("c", 70)])
+    waiting = [first, Row("other", "", 1, 1), costly, cheap]
+    assert next_job(waiting, wanted=10, left=500) == [first, cheap]
+    assert next_job(waiting, wanted=10, left=80) == [first]
+    assert next_job(waiting, wanted=10, left=30) == [waiting[1]]
 
 
 def test_cheap_tests_share_a_row_and_a_failed_one_gets_the_marks_of_its_file():

@@ -18,7 +18,7 @@ def test_two_mistakes_of_one_file_are_planted_and_taken_out(tmp_path):
 
 def test_mistakes_that_overlap_change_nothing(tmp_path):
     (file := tmp_path / "a.py").write_bytes(SOURCE)
-    with pytest.raises(ValueError), planted(tmp_path, [OTHERWISE, Mutant("a.py", 1, "2", "3", 17)]):
+    with pytest.raises(ValueError, match="overlaps"), planted(tmp_path, [OTHERWISE, Mutant("a.py", 1, "2", "3", 17)]):
         pass
     assert file.read_bytes() == SOURCE
 
