@@ -146,7 +146,8 @@ class SolutionProcess:
                 pass
             except BrokenPipeError:
                 request = b""
-            readable, writable, _ = select.select(sources, [self._in] if request else [], [], SILENT_SECONDS)
+            sinks = [self._in] if request else []
+            readable, writable, _ = select.select(sources, sinks, [], SILENT_SECONDS)
             if self._err in readable:
                 if not (data := os.read(self._err, 1 << 16)):
                     sources.remove(self._err)
@@ -162,12 +163,14 @@ class SolutionProcess:
                 if frames := self._frames.feed(data):
                     return frames[0]
             elif not writable:
-                self._judge_silence()
+                self._judge_silence(sources, sinks)
 
-    def _judge_silence(self) -> None:
+    def _judge_silence(self, sources: list[int], sinks: list[int]) -> None:
         """Ends a silent process and raises the reason, unless it waits for a CPU or a disk."""
         assert self._process is not None
         state = state_of(self._process.pid)
+        if any(select.select(sources, sinks, [], 0)):  # it has gone on since the wait ended, and now waits for us
+            return
         if state == "stopped":
             self.close()
             raise KilledError(signal.SIGSTOP)

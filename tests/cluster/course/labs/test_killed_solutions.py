@@ -1,6 +1,7 @@
 """A solution that is killed from outside loses no points, and one that kills itself has none."""
 
 import os
+import select
 import signal
 from pathlib import Path
 
@@ -52,6 +53,20 @@ def test_a_stopped_solution_is_graded_again(kill, monkeypatch):
     monkeypatch.setattr(client, "SILENT_SECONDS", 1)
     kill("call", [signal.SIGSTOP])
     assert grade(FILES).points == 94
+
+
+def test_an_answer_that_comes_just_after_the_wait_for_it_is_no_silence(monkeypatch):
+    def state_after_the_answer(pid):
+        os.kill(pid, signal.SIGCONT)
+        select.select([process._out], [], [])
+        return "sleeping"
+
+    with SolutionProcess(10) as process:
+        answer = process.ask("begin", {}, [])
+        monkeypatch.setattr(client, "SILENT_SECONDS", 0)
+        monkeypatch.setattr(client, "state_of", state_after_the_answer)
+        os.kill(process._process.pid, signal.SIGSTOP)
+        assert process.ask("begin", {}, []) == answer
 
 
 def test_a_solution_that_is_always_killed_gets_no_mark(kill, lab):
