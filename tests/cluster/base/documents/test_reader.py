@@ -113,14 +113,14 @@ LEAVES = st.none() | st.booleans() | st.integers(-(2**63), 2**63 - 1) | st.float
 
 
 @pytest.mark.slow
-@settings(deadline=None, derandomize=True)
+@settings(deadline=None)
 @given(st.recursive(LEAVES, lambda inner: st.lists(inner) | st.dictionaries(WORDS, inner), max_leaves=10))
 def test_what_is_written_is_read_back(value):
     for text in (output.dump([value]), json.dumps([value], indent="\t"), json.dumps([value], ensure_ascii=False)):
         assert reader.load(text, "f") == [value]
 
 
-@settings(deadline=None, derandomize=True, max_examples=examples(300))
+@settings(deadline=None, max_examples=examples(300))
 @given(st.lists(st.sampled_from([*"{}[],:\"'\\\n\t -?|%1a\0\ud83c", ": ", "&a ", "*a", "<<", "!!int ", "!!merge "])))
 def test_any_text_is_read_or_refused_with_its_line(pieces):
     try:

@@ -146,7 +146,7 @@ ODD = ['"nil, :f "', '"a\n{:process 1}\n"', '1 ; "\n', '\\"', "null", "vanilla",
 
 
 @pytest.mark.slow
-@settings(deadline=None, derandomize=True)
+@settings(deadline=None)
 @given(st.lists(st.sampled_from(ODD) | plain.filter(lambda v: "{" not in repr(v)).map(edn.write), max_size=6))
 def test_lines_that_go_through_json_mean_the_same(values):
     first, *rest = (f"{{:process 0, :type :ok, :f :txn, :value {value}}}\n" for value in (0, *values, 1))
