@@ -15,6 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import psutil
 import pytest
 
 from cluster._base import compiled
@@ -29,6 +30,8 @@ _SECONDS_TO_START = 2.0
 _SECONDS_TO_END = 20.0
 """An interrupted job has so long to end its clusters."""
 _PAUSE = 0.1
+_JOB_VARIABLE = "QUICK_JOB"
+"""All processes that descend from a job inherit its folder in this variable, also the daemons of a cluster."""
 
 
 @dataclass
@@ -160,7 +163,7 @@ class Runner:
             process = subprocess.Popen(
                 [sys.executable, "-m", "pytest", *options, *files],
                 cwd=self.root,
-                env=os.environ | cores,
+                env=os.environ | cores | {_JOB_VARIABLE: str(folder)},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=subprocess.STDOUT,
@@ -221,3 +224,13 @@ class Runner:
                 job.process.wait(max(0.0, end - time.monotonic()))
             job.process.kill()
             job.process.wait()
+        _kill_leftovers(self._jobs)
+
+
+def _kill_leftovers(jobs: list[_Job]) -> None:
+    """A test that is interrupted while it cleans up, or is killed, leaves its cluster running."""
+    folders = {str(job.folder) for job in jobs}
+    for process in psutil.process_iter(["environ"]) if folders else ():
+        if (process.info["environ"] or {}).get(_JOB_VARIABLE) in folders:
+            with suppress(psutil.Error):
+                process.kill()

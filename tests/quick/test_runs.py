@@ -1,6 +1,8 @@
 """`make quick` fails with a test, and has a status of its own for a run that has left something out."""
 
 import json
+import os
+import select
 import sys
 from pathlib import Path
 
@@ -8,13 +10,25 @@ import pytest
 
 from tests.lanes import ROOT
 from tests.quick import impact
-from tests.quick.__main__ import FAILED, INCOMPLETE, MISUSED, PASSED
+from tests.quick.__main__ import FAILED, INCOMPLETE, INTERRUPTED, MISUSED, PASSED
 from tests.usage import instrument, record
 
 pytestmark = pytest.mark.slow
 
 PRICES = "shop/prices.py"
 TEST = "import pytest\n\n\n@pytest.mark.{}\ndef test_new():\n    {}\n".format
+LEAVES_A_DAEMON = """
+import os
+import signal
+import subprocess
+
+
+def test_new():
+    with open("../pipe", "wb") as pipe:
+        daemon = subprocess.Popen(["sleep", "120"], stdout=pipe, start_new_session=True)
+    os.kill(os.getppid(), signal.SIGINT)
+    daemon.wait()
+"""
 
 
 def quick(project, *options):
@@ -75,6 +89,14 @@ def test_a_test_that_ends_its_process_fails(project):
     project.write("tests/test_new.py", TEST("slow", '__import__("os")._exit(0)'))
     status, facts = quick(project)
     assert (status, facts["failures"]) == (FAILED, ["tests/test_new.py::test_new"])
+
+
+def test_an_interrupted_test_leaves_no_daemon(project):
+    os.mkfifo(pipe := project.root.parent / "pipe")
+    project.write("tests/test_new.py", LEAVES_A_DAEMON)
+    with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as daemons_output:
+        assert quick(project)[0] == INTERRUPTED
+        assert select.select([daemons_output], [], [], 60)[0], "the daemon still holds the pipe open"
 
 
 def test_an_unknown_commit_is_refused(project):
