@@ -1,4 +1,4 @@
-"""The pytest plugin of `make quick`. It runs the rows of one job in their order, and reports each as it ends."""
+"""The pytest plugin of `make quick`. It runs the rows of one job, and reports each as it ends."""
 
 import json
 import os
@@ -53,8 +53,8 @@ class Job:
         for item in items:
             if (place := self._place(item)) is not None and self._is_wanted(item, place):
                 self._place_of[item.nodeid] = place
+        # The tests of a file keep their order, as in CI, because one may leave a shared cluster unfit for earlier ones.
         items[:] = [item for item in items if item.nodeid in self._place_of]
-        items.sort(key=lambda item: self._place_of[item.nodeid])
         self._left = Counter(self._place_of.values())
 
     def pytest_collectreport(self, report):

@@ -28,6 +28,7 @@ from tests.usage import checkout, record
 from tests.usage.record import Record
 
 CAUGHT, SURVIVED, UNUSED, UNDECIDED = "caught", "all chosen tests pass", "no test runs it", "undecided"
+UNRELATED = "a test has failed, which passes with the mistake when it runs alone"
 Mistakes = dict[int, mutants.Mutant]
 """Each has its number in the draw."""
 
@@ -49,7 +50,7 @@ def try_mistake(mutant: mutants.Mutant, patience: float | None) -> tuple[str, di
             run.send_signal(signal.SIGINT)
     facts = json.loads(LAST_RUN.read_text())
     if facts["failures"]:
-        return CAUGHT, facts
+        return (CAUGHT if fails(facts["failures"][0], {0: mutant}) else UNRELATED), facts
     if facts["unused"]:
         return UNUSED, facts
     return (UNDECIDED if facts["left_rows"] else SURVIVED), facts

@@ -99,6 +99,16 @@ def test_an_interrupted_test_leaves_no_daemon(project):
         assert select.select([daemons_output], [], [], 60)[0], "the daemon still holds the pipe open"
 
 
+def test_the_tests_of_a_file_keep_their_order(project):
+    tests = (
+        f"def test_{name}():\n    SEEN.append({place})\n    assert len(SEEN) == {place}\n"
+        for place, name in enumerate("zya", 1)
+    )
+    project.write("tests/test_new.py", "SEEN = []\n\n\n" + "\n\n".join(tests))
+    status, facts = quick(project)
+    assert (status, facts["passed"]) == (PASSED, 3)
+
+
 def test_an_unknown_commit_is_refused(project):
     assert project.run(sys.executable, "-m", "tests.quick", "--since=nowhere").returncode == MISUSED
 
