@@ -82,6 +82,10 @@ def limit_of(options: argparse.Namespace, choice: Choice) -> float:
         return options.limit
     if options.rest:
         return math.inf
+    return usual_limit(choice)
+
+
+def usual_limit(choice: Choice) -> float:
     return max([LIMIT_SECONDS, *(2 * seconds_of([row]) for row in choice.essential)])
 
 

@@ -16,12 +16,13 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import islice
+from operator import eq
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tests.lanes import ROOT
 from tests.quick import mutants
-from tests.quick.__main__ import LAST_RUN, LIMIT_SECONDS
+from tests.quick.__main__ import LAST_RUN, usual_limit
 from tests.quick.choice import Chooser
 from tests.quick.jobs import cpu_of
 from tests.usage import checkout, record
@@ -111,14 +112,17 @@ def culprit(mistakes: Mistakes, fails_with: Callable[[Mistakes], bool]) -> int |
 
 def commits(count: int, cores: int) -> None:
     chooser = Chooser(ROOT, Record.read(ROOT / record.PATH))
-    seconds = []
+    whole, limited = [], []
     for commit in checkout.git(ROOT, "log", f"-{count}", "--no-merges", "--format=%h", "--", *mutants.SOURCE).split():
         before, after = (checkout.versions_at(ROOT, each) for each in (f"{commit}~", commit))
-        seconds.append(cpu_of(chooser.choose(chooser.change_between(before, after)).rows) / cores)
-        print(f"{seconds[-1]:6.0f} s  {checkout.git(ROOT, 'log', '-1', '--format=%h %s', commit)}", flush=True)
-    median, ninetieth = statistics.median(seconds), statistics.quantiles(seconds, n=10, method="inclusive")[-1]
-    print(f"All chosen tests take a median of {median:.0f} s, and the 90th percentile is {ninetieth:.0f} s.")
-    print(f"For {sum(each <= LIMIT_SECONDS for each in seconds)} of {len(seconds)} commits they fit into the limit.")
+        choice = chooser.choose(chooser.change_between(before, after))
+        whole.append(cpu_of(choice.rows) / cores)
+        limited.append(min(whole[-1], usual_limit(choice)))
+        print(f"{whole[-1]:6.0f} s  {checkout.git(ROOT, 'log', '-1', '--format=%h %s', commit)}", flush=True)
+    for what, seconds in {"All chosen tests take": whole, "With its limit, the run takes": limited}.items():
+        median, ninetieth = statistics.median(seconds), statistics.quantiles(seconds, n=10, method="inclusive")[-1]
+        print(f"{what} a median of {median:.0f} s, and the 90th percentile is {ninetieth:.0f} s.")
+    print(f"For {sum(map(eq, whole, limited))} of {len(whole)} commits all chosen tests fit into the limit.")
 
 
 def main() -> None:
