@@ -40,9 +40,14 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     examples.is_soaking = lanes.asked_seeds(config) > 1
-    # How fast a loaded machine draws examples decides no test.
     settings.register_profile(
-        "capstan", max_examples=examples.examples(100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+        "capstan",
+        # Where the variable CI is set, Hypothesis starts from another profile, which refuses `--hypothesis-seed`.
+        parent=settings.get_profile("default"),
+        max_examples=examples.examples(100),
+        # How fast a loaded machine draws examples decides no test.
+        deadline=None,
+        suppress_health_check=[HealthCheck.too_slow],
     )
     settings.load_profile("capstan")
     # A simulated cluster has about 100,000 objects. With a lower threshold, the collector goes through each world

@@ -158,3 +158,16 @@ def test_a_test_that_swallows_its_timeout_is_ended(project):
     (project / "tests/test_hanging.py").write_text(SWALLOWS)
     status, text = python(project, "pytest")
     assert (status, "Timeout (0:00:00.15" in text, "in test_that_hangs" in text) == (1, True, True), text
+
+
+def test_hypothesis_takes_its_seed_on_a_build_server_too(project, monkeypatch):
+    drawing = "from hypothesis import given, strategies\n@given(strategies.integers())\ndef test_it(n):\n    print(n)\n"
+    (project / "tests/test_drawing.py").write_text(drawing)
+    monkeypatch.setenv("CI", "true")
+
+    def drawn(seed):
+        status, text = python(project, "pytest", "-qs", "-p", "_hypothesis_pytestplugin", "--hypothesis-seed", seed)
+        assert status == 0, text
+        return re.findall(r"(?m)^-?\d+$", text)
+
+    assert drawn("1") != drawn("2")
