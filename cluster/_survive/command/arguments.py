@@ -31,39 +31,39 @@ _MOST_JOBS = 64
 class Arguments:
     """The arguments of `survive`. One that is empty or None is taken from the file, or else has its default."""
 
-    paths: Sequence[str]
-    on: str
-    world: str
-    urls: Sequence[str]
-    within: float | str | None
-    timeout: float | str | None
-    strict: bool
-    faults: Sequence[str]
-    skip: Sequence[str]
-    namespace: str
-    values: Sequence[str | os.PathLike[str]]
-    settings: Sequence[str]
-    seed: int | None
-    jobs: int
-    pod_network: str
-    zones: int
-    nodes: int
-    start_times: Sequence[str]
-    release: str
-    kube_version: str
-    api_versions: Sequence[str]
-    fail_on: str
-    entrances: Sequence[str]
-    judge: Sequence[str]
-    outside: Sequence[str]
-    dask: str
-    config: str
-    baseline: str
-    init: bool
-    out: Path | None
-    apps: Sequence[str]
-    exclude: Sequence[str | os.PathLike[str]]
-    second_replicas: Sequence[str]
+    paths: Sequence[str] = ()
+    on: str = ""
+    world: str = ""
+    urls: Sequence[str] = ()
+    within: float | str | None = None
+    timeout: float | str | None = None
+    strict: bool = False
+    faults: Sequence[str] = ()
+    skip: Sequence[str] = ()
+    namespace: str = ""
+    values: Sequence[str | os.PathLike[str]] = ()
+    settings: Sequence[str] = ()
+    seed: int | None = None
+    jobs: int = 0
+    pod_network: str = ""
+    zones: int = 0
+    nodes: int = 0
+    start_times: Sequence[str] = ()
+    release: str = ""
+    kube_version: str = ""
+    api_versions: Sequence[str] = ()
+    fail_on: str = ""
+    entrances: Sequence[str] = ()
+    judge: Sequence[str] = ()
+    outside: Sequence[str] = ()
+    dask: str = ""
+    config: str = ""
+    baseline: str = ""
+    init: bool = False
+    out: Path | None = None
+    apps: Sequence[str] = ()
+    exclude: Sequence[str | os.PathLike[str]] = ()
+    second_replicas: Sequence[str] = ()
 
     def check(self) -> None:
         for name in (each.name for each in fields(self) if str(each.type).startswith("Sequence")):

@@ -15,6 +15,7 @@ from cluster._survive.application.yaml_files import OBJECTS, documents_in, to_ya
 from cluster._survive.sources.output_filter import WARNING
 
 ANSWER, JUNIT = "survive.json", "junit.xml"
+CUTS_ANSWER = "cap.json"
 INDEX = ".survive-files"
 """Each line has the SHA-256 and the name of a file. The command that writes the answer holds a lock on it."""
 

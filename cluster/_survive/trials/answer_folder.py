@@ -19,17 +19,19 @@ from cluster._base.listing import entries
 from cluster._base.state_folder import RUNS, STATE, make_output_folder
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._library.experiments.run_folders import new_folder
-from cluster._survive.sources.own_files import ANSWER, INDEX, index_of
+from cluster._survive.sources.own_files import ANSWER, CUTS_ANSWER, INDEX, index_of
 
 _HALF_WRITTEN = ".aside"
 
 
 class AnswerFolder:
-    """The folder `out`, or else a new one in the `.capstan` of `home`. It is made when it is first needed.
+    """The folder `out`, or else a new one in the `.capstan` of `home`, with the `name` of its command. It is made
+    when it is first needed.
 
     Raises UsageError unless `out` is new, is empty, or holds nothing but an unfinished answer, which is replaced."""
 
-    def __init__(self, home: Path, out: Path | None) -> None:
+    def __init__(self, home: Path, out: Path | None, name: str = "survive") -> None:
+        self._name = name
         self._home = home
         self._out = out
         self._lock = ExitStack()
@@ -38,7 +40,7 @@ class AnswerFolder:
 
     @cached_property
     def path(self) -> Path:
-        folder = (self._out or new_folder(self._home / STATE / RUNS, "survive")).absolute()
+        folder = (self._out or new_folder(self._home / STATE / RUNS, self._name)).absolute()
         make_output_folder(folder)
         index = os.open(folder / INDEX, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, PRIVATE)
         self._lock.callback(os.close, index)
@@ -73,7 +75,7 @@ class AnswerFolder:
 def _leftovers_in(folder: Path) -> list[Path]:
     """Returns the files of an unfinished answer. Raises UsageError if there is anything else."""
     refusal = UsageError("it exists already, and is not an empty folder", place=str(folder), remedy="name a new one")
-    if not folder.is_dir() or os.path.lexists(folder / ANSWER):
+    if not folder.is_dir() or any(os.path.lexists(folder / name) for name in (ANSWER, CUTS_ANSWER)):
         raise refusal
     index = index_of(folder)
     files = [file for file in entries(folder) if file.name != INDEX]

@@ -184,7 +184,7 @@ def _delete(course: Course) -> list[Entry]:
     return [course.lag(), course.each("delete"), *course.replaced(), "heal"]
 
 
-def _restart(workload: Workload, stamp: str) -> Entry:
+def rollout_restart(workload: Workload, stamp: str) -> Entry:
     kind, where, name = workload.ref
     template = {"metadata": {"annotations": {"capstan.io/rollout": stamp}}}
     return {
@@ -193,11 +193,11 @@ def _restart(workload: Workload, stamp: str) -> Entry:
 
 
 def _rollout(course: Course) -> list[Entry]:
-    patches = [_restart(workload, course.setup.options.stamp) for workload in course.workloads]
+    patches = [rollout_restart(workload, course.setup.options.stamp) for workload in course.workloads]
     return [course.lag(), course.together(patches), *course.replaced(in_turn=True), "heal"]
 
 
-def _rolls_out(_: Setup, workload: Workload) -> bool:
+def rolls_out(_: Setup, workload: Workload) -> bool:
     partition = (workload.strategy.get("rollingUpdate") or {}).get("partition")
     is_held = workload.strategy.get("type") == "OnDelete" or workload.spec.get("paused") or partition
     return workload.ref.kind in ("Deployment", "StatefulSet", "DaemonSet") and not is_held
@@ -250,7 +250,7 @@ def warm_up(course: Course, aim: Aim) -> Iterator[Entry]:
 
 def _rollouts(course: Course, workload: Workload, places: str) -> Iterator[Entry]:
     for number in range(_MOST_ROLLOUTS):
-        rollout = [_restart(workload, f"{places}-{number}"), course.until_replaced(workload, workload.replicas)]
+        rollout = [rollout_restart(workload, f"{places}-{number}"), course.until_replaced(workload, workload.replicas)]
         yield {"sequence": rollout, "when": f"pods {workload.pods} {places} > 1", "within": "100ms", "mayMiss": True}
 
 
@@ -364,7 +364,7 @@ FAULTS: Mapping[str, Fault] = {
         "there is a rollout of {}",
         "layers",
         _rollout,
-        _rolls_out,
+        rolls_out,
         "no workload rolls out",
         replaces_pods=True,
         progress="rollout",

@@ -12,6 +12,7 @@ from cluster._experiments.history.record import CLIENT_OFF, NEVER
 from cluster._experiments.history.run import Contact, Eviction, InjectedFault, ObjectEvent, Run
 from cluster._kubernetes.api import meta, views
 from cluster._survive.application.model import Ref
+from cluster._survive.trials.partition_record import PartitionRecord, partition_in
 
 JUDGE = "your judge"
 """The name of the user's own command, as a workload and as a column of the table. No Service can have it."""
@@ -91,6 +92,7 @@ class PodLife:
     ends: dict[str, float] = field(default_factory=dict)
     mounted: float = math.inf
     started: dict[str, float] = field(default_factory=dict)
+    uid: str = ""
 
     def end_of(self, container: str) -> float:
         return self.ends.get(container, self.finished)
@@ -136,6 +138,7 @@ class Observation:
     """What the judge printed when it first failed."""
     hit_pods: frozenset[str] = frozenset()
     """The pods whose connections a fault of the network has met."""
+    partition: PartitionRecord | None = None
 
     def latest(self, clients: str) -> list[Request]:
         """Returns enough of their last requests to tell whether they are answered."""
@@ -169,6 +172,7 @@ def observe(run: Run) -> Observation:
         rulings=tuple(_rulings(run)),
         judge_output=tuple(line for log in run.logs if not log.pod for _, line in log.lines),
         hit_pods=frozenset(_hit_pods(faults, pods)),
+        partition=partition_in(run),
     )
 
 
@@ -311,7 +315,7 @@ def _follow(pods: dict[str, PodLife], event: ObjectEvent) -> None:
     obj, time = event.object, event.time
     pod = pods.get(meta.uid_of(obj))
     if pod is None:
-        pod = pods[meta.uid_of(obj)] = PodLife(meta.key_of(obj), _owner(obj), time)
+        pod = pods[meta.uid_of(obj)] = PodLife(meta.key_of(obj), _owner(obj), time, uid=meta.uid_of(obj))
     pod.node, pod.ip = views.pod_node(obj) or pod.node, views.pod_ip(obj) or pod.ip
     pod.bound = min(pod.bound, time) if pod.node else math.inf
     if not pod.readiness or pod.readiness[-1][1] != views.pod_ready(obj):

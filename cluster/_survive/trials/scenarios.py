@@ -54,7 +54,7 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
     """Returns the run without faults, which asks each Service in all its ways."""
     services, timeout = setup.application.services, setup.options.timeout
     clients = [
-        _clients(setup, services[ref], question, 5.0, timeout) | {"name": way_name(services[ref], number)}
+        clients_for(setup, services[ref], question, 5.0, timeout) | {"name": way_name(services[ref], number)}
         for ref, questions in ways.items()
         for number, question in enumerate(questions)
     ]
@@ -66,7 +66,7 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
 
     # First every port has to take connections. A program may need a little longer until it has its dependencies.
     timeline = [answering(-1, 30.0), answering(0, 6.0)]
-    document = _document(setup, "first", "Every Service answers", clients, timeline, fast=False)
+    document = document_of(setup, "first", "Every Service answers", clients, timeline, fast=False)
     # Its report says why a Service does not answer.
     return Trial(
         "first", "", "nothing is broken", (), with_requests(document, rate=1.0), setup.is_running, setup.stage.file
@@ -77,7 +77,7 @@ def judge_trial(setup: Setup) -> Trial:
     """Returns the run without faults in which the judge has to pass. It begins when every Service answers."""
     course = Course(setup, setup.workloads, FAULTS["control-plane"], fast=False)
     clients = [*_clients_of(course), *_judge(setup)]
-    document = _document(setup, "judge", "The judge passes", clients, [course.answering(30.0)], fast=False)
+    document = document_of(setup, "judge", "The judge passes", clients, [course.answering(30.0)], fast=False)
     return Trial("judge", "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
 
 
@@ -101,7 +101,7 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     if kind.replaces_pods and (setup.is_real or kind.progress == "rollout"):
         clients += _keeping_clients(course)
     title = f"The application answers when {moment}"
-    document = _document(setup, name, title, clients, timeline, fast=fast)
+    document = document_of(setup, name, title, clients, timeline, fast=fast)
     if kind.is_slow and (rollouts := list(warm_up(course, kind.aim))):
         document["warmUp"] = rollouts
     return Trial(name, fault, moment, tuple(refs), document, setup.is_running, setup.stage.file)
@@ -123,13 +123,15 @@ def kept_name(service: Service) -> str:
 
 def _clients_of(course: Course) -> list[dict[str, Any]]:
     setup, services = course.setup, course.setup.application.services
-    return [_clients(setup, services[ref], setup.questions[ref], course.rate, course.timeout) for ref in course.asked]
+    return [
+        clients_for(setup, services[ref], setup.questions[ref], course.rate, course.timeout) for ref in course.asked
+    ]
 
 
 def _keeping_clients(course: Course) -> Iterator[dict[str, Any]]:
     setup = course.setup
     for service in filter(setup.has_keeping_clients, map(setup.application.services.__getitem__, course.asked)):
-        clients = _clients(setup, service, setup.questions[service.ref], _KEPT_RATE, course.timeout, keeps=True)
+        clients = clients_for(setup, service, setup.questions[service.ref], _KEPT_RATE, course.timeout, keeps=True)
         clients |= {"name": kept_name(service), "clients": _KEPT_CLIENTS}
         # The policies let only clients from outside in, and a worker may have no pod of a local Service.
         if not service.is_local and not setup.application.objects("NetworkPolicy", service.ref.namespace):
@@ -153,7 +155,7 @@ def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
     return kind.moment.format(names[0] if kind.strikes_nodes else listed(names))
 
 
-def _clients(
+def clients_for(
     setup: Setup, service: Service, question: Question, rate: float, timeout: float, *, keeps: bool = False
 ) -> dict[str, Any]:
     """A client that `keeps` its connection stays with one pod, and misses what happens to the others."""
@@ -172,7 +174,7 @@ def _clients(
     return {"type": question.protocol, "name": service.name, **timing, "options": options}
 
 
-def _document(
+def document_of(
     setup: Setup, name: str, title: str, clients: Sequence[Entry], timeline: Sequence[Entry], *, fast: bool
 ) -> dict[str, Any]:
     head: dict[str, Any] = {}

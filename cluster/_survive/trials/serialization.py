@@ -11,8 +11,9 @@ from cluster._experiments.campaign.result import Result
 from cluster._experiments.history.run import Contact, Eviction, Run
 from cluster._survive.application.model import Ref
 from cluster._survive.trials.observation import Observation, PodLife, Request, Ruling, Warned
+from cluster._survive.trials.partition_record import RECORDS_OF_PARTITIONS
 
-_RECORDS = (Observation, PodLife, Request, Ruling, Warned, Ref, Contact, Eviction)
+_RECORDS = (Observation, PodLife, Request, Ruling, Warned, Ref, Contact, Eviction, *RECORDS_OF_PARTITIONS)
 _COLLECTIONS = (tuple, frozenset)
 _TYPES = (*_RECORDS, *_COLLECTIONS)
 

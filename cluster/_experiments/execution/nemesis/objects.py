@@ -191,9 +191,21 @@ async def _object(act: ActionContext) -> tuple[Kind, str]:
     return await kind_named(await act.context.client(), word), name
 
 
+async def _writer(act: ActionContext) -> Client:
+    """Returns a client on the machine `from`, which meets that machine's faults, or else the run's own."""
+    if not act.arg("from"):
+        return await act.context.client()
+    machines = await act.targets("machines", "from")
+    if len(machines) != 1:
+        raise act.usage_error(f"`from` names {len(machines)} machines", "name one, as in `one of workers`")
+    if machines[0] in act.context.switched_off:
+        raise act.usage_error(f"{machines[0]} is powered off", "name a machine that is on")
+    return act.context.api_client(await act.context.connect(f"writer-on-{machines[0]}", machines[0]))
+
+
 async def scale(act: ActionContext) -> ActionResult:
     kind, name = await _object(act)
-    client, replicas = await act.context.client(), act.arg("replicas")
+    client, replicas = await _writer(act), act.arg("replicas")
     before = await client.get_scale(kind.key, name, act.arg("namespace"))
     after = await client.scale(kind.key, name, act.arg("namespace"), replicas)
     return _result(act, f"scale {kind.singular}/{name} to {replicas}", [Write(kind, before, after)])
@@ -202,14 +214,13 @@ async def scale(act: ActionContext) -> ActionResult:
 async def patch(act: ActionContext) -> ActionResult:
     kind, name = await _object(act)
     namespace = act.arg("namespace") if kind.namespaced else ""
-    client = await act.context.client()
-    write = await _patch(client, kind, name, namespace, act.arg("patch"))
+    write = await _patch(await _writer(act), kind, name, namespace, act.arg("patch"))
     return _result(act, f"patch {write.name}", [write])
 
 
 async def set_image(act: ActionContext) -> ActionResult:
     kind, name = await _object(act)
-    client, image = await act.context.client(), act.arg("image")
+    client, image = await _writer(act), act.arg("image")
     obj = await client.get(kind.key, name, act.arg("namespace"))
     template = obj["spec"].get("template", obj)
     containers = [str(c["name"]) for c in template["spec"]["containers"]]
