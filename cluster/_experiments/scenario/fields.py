@@ -29,7 +29,7 @@ from cluster._experiments.scenario.model import (
 )
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
-from cluster._experiments.scenario.sections import APISERVER, CHART, CLIENT, MEMBER, POD_CLIENT
+from cluster._experiments.scenario.sections import APISERVER, CHART, CLIENT, MEMBER, POD_CLIENT, WORKLOAD
 from cluster._experiments.scenario.yaml_source import YamlPart, null_part, suggest
 from cluster._kubernetes.api import quantity
 
@@ -113,7 +113,14 @@ def _target(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Target:
     return _one_target(part, reading)
 
 
-def _targets(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[Target, ...]:
+def _targets(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[Target, ...]:
+    texts = [item.text for item in part.items()] if part.is_list else [part.text]
+    if target.EVERY_SIDE.text in texts:
+        if spec is not WORKLOAD["at"]:
+            raise UsageError("only clients can be on every side", remedy="write it in the `at` of a workload")
+        if len(texts) > 1:
+            raise UsageError("`every side` includes all other places", remedy="at: every side")
+        return (target.EVERY_SIDE,)
     if not part.is_list:
         return (_one_target(part, reading),)
     found = []

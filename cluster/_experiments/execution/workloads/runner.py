@@ -16,7 +16,9 @@ from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType, object_name, plain_name
 from cluster._experiments.execution.workloads.registry import find_workload
 from cluster._experiments.history.run import ContainerLog
+from cluster._experiments.scenario.limits import MAX_CLIENTS, MAX_OWN_CLIENTS
 from cluster._experiments.scenario.model import COMMAND, Workload
+from cluster._experiments.scenario.target import EVERY_SIDE
 from cluster._kubernetes.api.federation.names import imported_service
 from cluster._world.host import Address
 
@@ -71,6 +73,8 @@ class WorkloadRunner:
         for index, (workload, type) in enumerate(zip(self.context.scenario.workloads, self._types, strict=True)):
             context = self.context.in_cluster(workload.cluster)
             sites = await self._sites(workload, TargetResolver(observer.in_cluster(workload.cluster)))
+            if EVERY_SIDE in workload.at:
+                workload, sites = _on_every_side(workload, sites, context, asks_pods=type.asks_pods)
             shared: dict[str, Any] = {}
             if workload.client is not None:
                 type = replace(type, run_client=self._add_own(workload).run_client)
@@ -231,3 +235,20 @@ class WorkloadRunner:
             self.context.log.computed.record_requests()
         for own in self._own:  # the processes of clients that never ran
             await own.end()
+
+
+def _on_every_side(
+    workload: Workload, machines: tuple[str, ...], context: RunContext, *, asks_pods: bool
+) -> tuple[Workload, tuple[str, ...]]:
+    """Returns the workload with enough clients for one on each machine, and those machines.
+
+    Sides such as `zone-of:...` are not known before their partition begins, and any machine may be a side by itself.
+    Clients of pods go on nodes only, because no proxy tells another machine what its side knows of a Service."""
+    if asks_pods:
+        masters = [name for name in machines if name.startswith("master-")] if context.spec.master_nodes else []
+        machines = (*context.workers, *masters)
+    most = MAX_CLIENTS if workload.client is None else MAX_OWN_CLIENTS
+    if len(machines) > most:
+        text = f"`every side` would need {len(machines):,} clients, and a workload can have {most:,}"
+        raise UsageError(text, place=workload.place, remedy="name a machine of each side in `at`")
+    return replace(workload, clients=max(workload.clients, len(machines))), machines
