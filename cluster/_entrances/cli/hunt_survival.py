@@ -33,11 +33,11 @@ class Opening:
     pod_network: str = ""
 
     def carry_out(self, order: CampaignOptions) -> Survival:
-        """Returns the answer. Raises UsageError if `survive` refuses the application."""
+        """Returns the answer. Raises UsageError if `survive` refuses the application, or can judge nothing of it."""
         for path in map(Path, self.manifests):
             if not (path.is_file() or path.is_dir()):
                 raise UsageError("it can be read only once", place=str(path), remedy="save it as a file")
-        return survive(
+        survival = survive(
             *files_with_objects(self.manifests),  # by itself it would also enter the folders below
             world="sim",
             config="none",  # a hunt has options of its own
@@ -48,6 +48,9 @@ class Opening:
             out=Path(order.out, FOLDER) if order.out else None,
             on_progress=None if order.as_json else show_progress,
         )
+        if not survival.services and not survival.workloads_tried:
+            raise UsageError("the application has no Service that could be asked, and no DaemonSet")
+        return survival
 
 
 def parse_faults(given: str) -> list[str]:

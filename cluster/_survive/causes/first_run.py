@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 
 from cluster._base.errors import UsageError
 from cluster._survive.application import request_kinds
+from cluster._survive.application.daemons import daemon_sets, variants_apart
 from cluster._survive.application.model import Application, Ref, Service, Workload
 from cluster._survive.application.options import Judge, Options
 from cluster._survive.application.request_kinds import Question
@@ -43,12 +44,18 @@ class FirstRun:
 
 
 def first_run(application: Application, options: Options, executor: Executor, running: Stage | None) -> FirstRun:
-    """Raises UsageError if no Service answers.
+    """Raises UsageError if nothing starts, or if there are Services to ask and none answers.
 
     In the simulator, a workload that does not start is left out, so that the others can be tried. Real programs
     call each other, so there every workload has to start, and every Service has to answer."""
     reading = Reading(application, options)
     ways, notes = ways_to_ask(reading)
+    if running is None and (variants := variants_apart(daemon_sets(application))[1:]):
+        application = application.without({daemon.ref for group in variants for daemon in group})
+        ways = {ref: own for ref, own in ways.items() if application.services[ref].workloads}
+    if options.judge is not None and not ways:
+        options = replace(options, judge=None)
+        notes.append("Your judge was not run, because no Service was asked.")
     stage = running or stage_for(application, options, OBJECTS)
     setup, runs = Setup(application, stage, options), 0
     while True:
@@ -60,11 +67,11 @@ def first_run(application: Application, options: Options, executor: Executor, ru
             break
         stuck = seen.unsteady & setup.application.workloads.keys()
         ways = {ref: own for ref, own in ways.items() if stuck.isdisjoint(application.services[ref].workloads)}
-        if setup.is_real or not stuck or not ways:
+        rest = setup.application.without(stuck)
+        if setup.is_real or not stuck or not (ways or daemon_sets(rest)):
             raise UsageError("\n".join([f"the application could not start: {seen.problem}", *seen.explanation]))
         unstarted = {ref: why_stuck(seen, ref) for ref in sorted(stuck)}
         reading = replace(reading, unstarted={**reading.unstarted, **unstarted})
-        rest = setup.application.without(stuck)
         setup = Setup(rest, stage_for(rest, options, OBJECTS, stage.topology), options)
     chosen, silent = _choose_all(setup, ways, seen)
     setup = replace(setup, questions=chosen, calls=_calls(setup, seen), start_times=_start_times(setup, ways, seen))
@@ -90,11 +97,13 @@ def ways_to_ask(reading: Reading) -> tuple[Ways, list[str]]:
     services, unasked = request_kinds.choose_services(application, options.skipped)
     by_reason = by_key((why, application.services[ref].name) for ref, why in unasked.items())
     notes = [f"Not asked, because {why}: the Service {listed(names)}." for why, names in by_reason.items()]
-    if not services:
+    if not services and not daemon_sets(application):
         refuse_unread(application.unread)
         refuse_all([_refusal(reading, mistake) for _, mistake in mistakes_in(reading) if mistake.is_fatal])
-        remedy = " ".join(notes).rstrip(".") or "add the Service through which its clients reach it"
-        raise UsageError("the application has no Service that could be asked", remedy=remedy[0].lower() + remedy[1:])
+    if not services and next(application.templates(), None) is None:
+        remedy = " ".join(notes).rstrip(".") or "name the manifests of its workloads too"
+        text = "the application has no Service that could be asked, and no workload"
+        raise UsageError(text, remedy=remedy[0].lower() + remedy[1:])
     ways = {service.ref: request_kinds.candidates(application, service, options.world) for service in services}
     for service in services:
         if options.stated(service.ref).request:

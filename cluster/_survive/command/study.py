@@ -49,7 +49,7 @@ def study(
     editor: mending.Editor | None = None,
     provenance: Provenance | None = None,
 ) -> Survival:
-    """Returns the answer. Raises UsageError for wrong options, or if no Service of the application answers.
+    """Returns the answer. Raises UsageError for wrong options, or if the application does not start or answer.
 
     `running` is the cluster in which the application is up already. Patches are never applied there. With an `editor`,
     the patches also come as one diff of the user's files."""
@@ -133,6 +133,8 @@ def _findings_of_judge(
 def _obstacle(first: FirstRun, name: str) -> str:
     """Returns why a fault cannot be tried, or ""."""
     setup, fault = first.setup, FAULTS[name]
+    if not setup.questions:
+        return coverage.NO_SERVICE
     if fault.withholds and not setup.is_real:
         return "the simulator runs no programs"
     if fault.aim == "zones" and len(setup.stage.zones) < 2:

@@ -14,6 +14,7 @@ ASSUMED = (
     "The simulator runs no programs, so a cell shows only what happened to that Service's own pods. Each Service got "
     "requests, even if yours gets none. Init containers and hooks took no time, unless they sleep."
 )
+NO_SERVICE = "there is no Service to ask"
 
 
 def ways_of_asking(setup: Setup) -> dict[str, str]:

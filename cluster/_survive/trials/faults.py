@@ -52,8 +52,8 @@ class Course:
         self.asked = near if near and fault.aim == "layers" else list(setup.needs)
         """The Services that the fault could harm. Which those are on a node is known only afterwards."""
         self.within = max(map(setup.options.within_of, self.asked), default=setup.options.within)
-        self.rate = _rate(len(self.asked), is_hurried=fault.is_slow and setup.is_real)
-        most = max(workload.replicas for workload in setup.workloads)
+        self.rate = _rate(max(1, len(self.asked)), is_hurried=fault.is_slow and setup.is_real)
+        most = max((workload.replicas for workload in setup.workloads), default=1)
         self._streak = min(120, max(16, 8 * most))
         """So many answers in a row do not happen while even one pod of a Service fails its share."""
 

@@ -101,6 +101,8 @@ def _may_blame(seen: Observation, order: Mapping[str, Any]) -> bool:
     """Returns whether the run shows anything bad, which an overloaded machine could have caused."""
     if seen.problem or any(ruling.status != 0 for ruling in seen.rulings):
         return True
+    if not seen.requests:  # the trial of a DaemonSet has no clients
+        return seen.has_waited_in_vain
     # The run without faults also tries ways of asking that are wrong.
     failures = (request for own in seen.requests.values() for request in own if request.failure)
     return bool(seen.given_up) if order["explains"] else any(request.end >= seen.since for request in failures)

@@ -139,6 +139,11 @@ class Observation:
     hit_pods: frozenset[str] = frozenset()
     """The pods whose connections a fault of the network has met."""
     partition: PartitionRecord | None = None
+    ready_nodes: Mapping[str, list[tuple[float, bool]]] = field(default_factory=dict)
+    """The times at which each node became ready, or ceased to be."""
+    ended: float = math.inf
+    """When the timeline was over. The faults that were still in force were taken back only then."""
+    has_waited_in_vain: bool = False
 
     def latest(self, clients: str) -> list[Request]:
         """Returns enough of their last requests to tell whether they are answered."""
@@ -173,6 +178,9 @@ def observe(run: Run) -> Observation:
         judge_output=tuple(line for log in run.logs if not log.pod for _, line in log.lines),
         hit_pods=frozenset(_hit_pods(faults, pods)),
         partition=partition_in(run),
+        ready_nodes=_readiness_of_nodes(run),
+        ended=run.meta.phases.get("timeline", (0.0, run.meta.seconds))[1],
+        has_waited_in_vain=any(moment.condition and moment.outcome == "violated" for moment in run.moments),
     )
 
 
@@ -200,6 +208,15 @@ def _nodes(run: Run, since: float) -> tuple[dict[str, str], float]:
     events = [event for event in run.events if event.kind == "Node"]
     lost = (event.time for event in events if event.time > since and not views.node_ready(event.object))
     return {meta.name_of(event.object): views.node_zone(event.object) for event in events}, min(lost, default=math.inf)
+
+
+def _readiness_of_nodes(run: Run) -> dict[str, list[tuple[float, bool]]]:
+    found: dict[str, list[tuple[float, bool]]] = {}
+    for event in (each for each in run.events if each.kind == "Node"):
+        changes, is_ready = found.setdefault(meta.name_of(event.object), []), views.node_ready(event.object)
+        if not changes or changes[-1][1] != is_ready:
+            changes.append((event.time, is_ready))
+    return found
 
 
 def _lost_by_chance(run: Run, struck: frozenset[str]) -> str:

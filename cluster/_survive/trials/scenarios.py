@@ -65,7 +65,7 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
         return {"parallel": awaits}
 
     # First every port has to take connections. A program may need a little longer until it has its dependencies.
-    timeline = [answering(-1, 30.0), answering(0, 6.0)]
+    timeline: list[Entry] = [answering(-1, 30.0), answering(0, 6.0)] if ways else [{"wait": "1s"}]
     document = document_of(setup, "first", "Every Service answers", clients, timeline, fast=False)
     # Its report says why a Service does not answer.
     return Trial(
@@ -184,7 +184,8 @@ def document_of(
         head["standIns"] = ["*"]
     workloads = setup.application.workloads.values()
     limit = 40.0 + sum(sorted(_start_limit(setup, workload) for workload in workloads)[-2:])
-    steady = {"conditions": list(map(is_ready, workloads)), "within": format_duration(limit), "after": "1s"}
+    conditions = list(map(is_ready, workloads)) or ["all nodes are Ready"]  # Jobs alone keep no pod
+    steady = {"conditions": conditions, "within": format_duration(limit), "after": "1s"}
     return {
         "capstan": 1,
         "name": name,

@@ -107,7 +107,7 @@ def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_an
         ([], [], "there is no application to try"),
         ([], ["k8s"], "k8s: there is no such file or folder"),
         (["title: no manifest"], ["."], "there is no manifest; Left out, because they are no manifests: app.yaml"),
-        ([deployment()], ["."], "no Service that could be asked"),
+        ([service(selector=None)], ["."], "no Service that could be asked, and no workload"),
         ([deployment(), service(app="wbe")], ["."], r"app.yaml:\d+: Service web can never answer: .* app=wbe"),
         ([deployment(), service()], [".", "--zones", "10"], "--zones: 10 is not possible"),
         ([deployment(), service()], [".", "--zones", "0"], "--zones.*0"),

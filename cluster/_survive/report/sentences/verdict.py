@@ -61,6 +61,8 @@ def _doubt(survival: Survival) -> str:
     for finding in survival.findings:
         if finding.is_fatal:
             return f"A part of the application may never work. {finding.sentence}"
+    if not survival.services:
+        return "No fault was tried, because there is neither a Service to ask nor a DaemonSet whose nodes to watch."
     return "No fault could be tried."
 
 
