@@ -17,6 +17,7 @@ from typing import Literal
 
 from cluster._base.cluster_names import HUB, in_world, split
 from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.disruptions import disrupted_by
 from cluster._experiments.checkers.fault_windows import fault_end, machine_of
 from cluster._experiments.checkers.inventory import Inventory, ObjectName, SeenPod
 from cluster._experiments.checkers.neighbours import harmed_by_stress
@@ -31,8 +32,9 @@ from cluster._world.faults import POD
 from cluster._world.ruleset import is_traffic
 
 Touch = Literal["pods", "nodes", ""]
-"""What a fault has met of an application. "pods": its containers, connections, volumes or objects. "nodes": only the
-machines under it or its clients, with their kubelets and proxies, while the containers ran on."""
+"""What a fault has met of an application. "pods": its containers, connections, volumes or objects, or it made a pod
+unready or had it evicted. "nodes": only the machines under it or its clients, with their kubelets and proxies, while
+the pods stayed ready."""
 NOT_RECORDED = "an earlier release has recorded the run"
 _INGRESS, _DNS = "kube-system/kube-ingress", "kube-system/kube-dns"
 _WORKLOADS = frozenset("Deployment ReplicaSet ReplicationController StatefulSet DaemonSet Job CronJob".split())
@@ -89,7 +91,7 @@ def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory
     if unseen := why_unseen(run, members if reached else inventory.pods):
         members = inventory.pods
     found = Application(_name(inventory, asked, direct), names, services=frozenset(services), sites=sites)
-    return replace(_with_pods(found, members), reached=reached or bool(unseen), unseen=unseen)
+    return replace(with_pods(found, members), reached=reached or bool(unseen), unseen=unseen)
 
 
 def _places(run: Run, operations: Iterable[Operation]) -> tuple[set[str], frozenset[str]]:
@@ -99,7 +101,7 @@ def _places(run: Run, operations: Iterable[Operation]) -> tuple[set[str], frozen
     return asked, frozenset(in_world(cluster, site) for cluster, _, site in places if site)
 
 
-def _with_pods(application: Application, members: Sequence[SeenPod]) -> Application:
+def with_pods(application: Application, members: Sequence[SeenPod]) -> Application:
     return replace(
         application,
         pods=frozenset(pod.name for pod in members),
@@ -112,7 +114,7 @@ def _with_pods(application: Application, members: Sequence[SeenPod]) -> Applicat
 def without_addons(application: Application) -> Application:
     """Returns it without kube-dns and the Ingress controller, unless it consists of nothing else."""
     own = [pod for pod in application.members if not pod.is_addon]
-    return _with_pods(application, own) if own else application
+    return with_pods(application, own) if own else application
 
 
 def why_unseen(run: Run, pods: Iterable[SeenPod]) -> str:
@@ -203,7 +205,7 @@ def touch_of(run: Run, application: Application, fault: InjectedFault) -> Touch:
     under = pods_under(run, application.members, fault)
     if _meets_pods(application, fault) or _ends_any(fault, under) or _hits_containers(fault, under):
         return "pods"
-    if any(harmed_by_stress(run, application.members, fault)):
+    if any(harmed_by_stress(run, application.members, fault)) or any(disrupted_by(run, application.members, fault)):
         return "pods"
     if under or _strains_neighbours(run, application, fault):
         return "nodes"
@@ -219,14 +221,15 @@ def _strains_neighbours(run: Run, application: Application, fault: InjectedFault
 
 
 def pods_struck(run: Run, application: Application, fault: InjectedFault) -> frozenset[str]:
-    """Returns the names of the application's pods whose containers, connections, volumes or objects a fault met."""
+    """Returns the names of the application's pods that a fault has touched."""
     if touch_of(run, application, fault) != "pods":
         return frozenset()
     if fault.objects:
-        owning = (pod for pod in application.members if _owns_any(_with_pods(application, [pod]), fault.objects))
+        owning = (pod for pod in application.members if _owns_any(with_pods(application, [pod]), fault.objects))
         struck = {pod.name for pod in owning}
     else:
         struck = _pods_named(fault) | {pod.name for pod in harmed_by_stress(run, application.members, fault)}
+        struck |= {pod.name for pod in disrupted_by(run, application.members, fault)}
     for pod in pods_under(run, application.members, fault):
         if _ends_any(fault, [pod]) or _hits_containers(fault, [pod]):
             struck.add(pod.name)
@@ -254,6 +257,15 @@ def _hits_containers(fault: InjectedFault, under: Sequence[SeenPod]) -> bool:
 def machines_of(run: Run, fault: InjectedFault) -> set[str]:
     """Returns the machines that a fault names, and those of the hosts that it names."""
     return {machine_of(run, name) for name in fault.targets if not name.startswith(POD)}
+
+
+def struck_targets(fault: InjectedFault) -> set[str]:
+    """Returns its targets. A partition names every side, and counts as striking all but a largest one."""
+    if not fault.groups or not set(fault.targets).issuperset(fault.groups[-1]):
+        return set(fault.targets)
+    sizes = sorted(map(len, fault.groups))
+    spared = sizes[-1] if sizes.count(sizes[-1]) == 1 else 0
+    return {name for group in fault.groups if len(group) != spared for name in group}
 
 
 def pods_under(run: Run, pods: Iterable[SeenPod], fault: InjectedFault) -> list[SeenPod]:

@@ -86,6 +86,8 @@ class Finding:
     """The least and the greatest value that is predicted for some of the `figures`. A run's folder does not keep it."""
     chances: int | None = None
     """The operations by which it could have failed, if it is an ok of operations and a fault has struck its subject."""
+    open_until: Sequence[float] = field(default=(), compare=False)
+    """For each thing that the run ended too soon to judge, the time until which it would have had to go on."""
 
     @property
     def untested(self) -> Sequence[str]:
@@ -118,7 +120,8 @@ MAX_SENTENCES = 20
 
 def nothing_to_check(check: str, what: str) -> Finding:
     """The finding of a check without input. `what` is missing: "operations on a lock"."""
-    return Finding(check, "unknown", f"nothing to check: there are no {what}", missing="data")
+    summary = f"nothing to check: there are no {what}; bring some about, or leave out this check"
+    return Finding(check, "unknown", summary, missing="data")
 
 
 def summarize(
@@ -313,6 +316,10 @@ class Needs:
     """If it reads data, it can fail because acknowledged writes have gone from every replica."""
     across_cuts: bool = False
     """During a partition it can fail only by a read of a key that another side has written."""
+    quiet: bool = False
+    """It cannot judge what changes in the last seconds of a run, so the run waits for it (`quiet_time.py`)."""
+    daemonsets: Literal["", "always", "if alone"] = ""
+    """A fault must have touched a node of a DaemonSet: in any run, or if no other controller has pods of the user."""
 
     @property
     def of_all_types(self) -> bool:

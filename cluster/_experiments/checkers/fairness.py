@@ -19,6 +19,7 @@ from cluster._experiments.checkers.application import (
     changes_touching,
     machines_of,
     pods_under,
+    struck_targets,
     touch_of,
     without_addons,
 )
@@ -65,7 +66,7 @@ def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_an
     faults = hitting(run)
     aimed = (touch_of(run, application, fault) or names_control_plane(run, fault) for fault in faults)
     if faults and not any(aimed) and not changes_touching(run, application):
-        text = f"no fault touched {application.title}: {_listed(faults)} hit something else"
+        text = f"no fault touched {application.title}: {listed_faults(faults)} hit something else"
         return Missing("touch", f"{text}; aim at its pods, their connections or their nodes")
     for each in weaknesses(run, application):
         if each.bears_on in ("all", "data" if judges_data else "requests"):
@@ -158,17 +159,26 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     yield from (gap("weak-fault", fault=each.fault.name, lacking=each.lacking) for each in weak)
     healed = (fault for fault in hitting(run) if fault.healed_at_once and not fault.did(*BEYOND_HEALING))
     if brief := [fault for fault in healed if all(each.fault is not fault for each in weak)]:
-        yield gap("healed-at-once", faults=_listed(brief))
+        yield gap("healed-at-once", faults=listed_faults(brief))
     yield from (gap("fault-left-out", place=event.place) for event in run.moments if event.role == "left out")
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     if not any(_was_touched(run, each) for each in applications):
-        yield gap("no-pod-touched")
+        yield gap("no-pod-touched", **_struck_nodes(run, applications))
         return
     for each in applications:
         if not _was_touched(run, without_addons(each)):  # a single lookup makes kube-dns a part of an application
-            yield gap("application-untouched", application=each.title)
+            yield gap("application-untouched", application=each.title, **_struck_nodes(run, [without_addons(each)]))
+
+
+def _struck_nodes(run: Run, applications: Sequence[Application]) -> dict[str, str]:
+    """Returns the fact that tells a fault on the nodes of these applications from one on the masters, if it holds."""
+    pods = [pod for each in applications for pod in each.members]
+    nodes: set[str] = set()
+    for fault in hitting(run):
+        nodes |= {pod.node for pod in pods_under(run, pods, fault)} & struck_targets(fault)
+    return {"nodes": some_names(sorted(nodes))} if nodes else {}
 
 
 def _was_touched(run: Run, application: Application) -> bool:
@@ -184,7 +194,7 @@ def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     for each in applications:
         spans = [span_of(o) for o in run.operations if workload_of(o) in each.workloads and o.error != CLIENT_OFF]
         if missed := [fault for fault in _on_pods(run, each) if not overlaps(time_of_effect(run, fault), spans)]:
-            yield gap("no-request-during-fault", faults=_listed(missed))
+            yield gap("no-request-during-fault", faults=listed_faults(missed))
 
 
 def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[Gap]:
@@ -222,5 +232,5 @@ def _is_worker(machine: str) -> bool:
     return split(machine)[1].startswith("worker-")
 
 
-def _listed(faults: Sequence[InjectedFault]) -> str:
+def listed_faults(faults: Sequence[InjectedFault]) -> str:
     return some_names(list(dict.fromkeys(f"`{fault.name}`" for fault in faults)))

@@ -9,12 +9,15 @@ WORDS: Mapping[str, str] = {
     "side-without-clients": "the partition had no clients {where}",
     "no-read-across-cut": "during `{fault}` no client read a key that another side had tried to write",
     "mechanism-unseen": "another program had the job of {mechanisms}, so it is not known whether that had work",
+    "fault-too-short": "the faults ended before {event}",
+    "run-too-short": "the run ended before `{check}` could judge everything, which needs a `settle` of {seconds} s",
     "await-never-false": "`{condition}` was never false, so it shows no reaction to the fault",
     "settings-unapplied": "the running cluster was not started with `{settings}`",
     "no-fault": "there was no fault",
     "no-hit": "no fault hit anything",
     "no-pod-touched": "no pod of the application was touched",
     "application-untouched": "no pod was touched in {application}",
+    "daemonset-untouched": "no fault touched a node of the DaemonSet {daemonsets}",
     "answered-while-down": "the client answered `ok` while `{fault}` kept every pod down",
     "no-request-during-fault": "no client asked during {faults}",
     "weak-fault": "`{fault}` {lacking}",
@@ -37,7 +40,7 @@ WORDS: Mapping[str, str] = {
     "pods-unasked": "no client asked the pods",
 }
 """The order is the rank: a gap that is more likely to make the whole experiment worthless comes earlier."""
-UNTOUCHED = ("no-pod-touched", "application-untouched")
+UNTOUCHED = ("no-pod-touched", "application-untouched", "daemonset-untouched")
 """That a fault spares the pods may be the very claim of an experiment. So these are shown as facts, not as doubts."""
 
 
@@ -49,7 +52,10 @@ class Gap:
     facts: Mapping[str, str] = field(default_factory=dict, hash=False)
 
     def __str__(self) -> str:
-        return WORDS[self.key].format_map(self.facts)
+        words = WORDS[self.key]
+        if self.key in UNTOUCHED and "nodes" in self.facts:
+            words += ": the faults struck {nodes}, but made no pod there unready"
+        return words.format_map(self.facts)
 
 
 def gap(key: str, **facts: object) -> Gap:

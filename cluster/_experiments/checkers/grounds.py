@@ -13,8 +13,8 @@
     risk       The check had a chance to fail: a fault could have harmed the data or the requests that it reads.
     work       Each mechanism that the scenario names had work. Only the verdict rests on that.
 
-A check declares its own in `Check.needs`. `fairness.py` decides on reach, touch and strength, `risk.py` and
-`chances.py` on risk, and `work/` on the last.
+A check declares its own in `Check.needs`. `fairness.py` decides on reach, touch and strength, `daemonset_nodes.py` on
+the touch of DaemonSets, `risk.py` and `chances.py` on risk, and `work/` on the last.
 `Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that it declares. So a
 check cannot rest on more than it says. In a federation, each cluster has its own observer and so its own history. The
 other grounds are those of the whole run.
@@ -36,6 +36,7 @@ from cluster._experiments.checkers.clients.availability import of_these_clients
 from cluster._experiments.checkers.clients.one_workload import operations_read
 from cluster._experiments.checkers.clients.requests import requests_of, workload_of
 from cluster._experiments.checkers.crash_points import with_crash_point
+from cluster._experiments.checkers.daemonset_nodes import DaemonSetNodes
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.checkers.options import Options
@@ -125,7 +126,21 @@ class Grounds:
         self.judged.append(subject)
         case = _Case(check, options, subject, own_clients_read(self._recorded, check, options))
         finding = self._with_sides(self._in_clusters(name, case), case)
+        finding = self._with_daemonsets(finding, check)
         return replace(finding, subject=subject.name, about=subject.about)
+
+    def _with_daemonsets(self, finding: Finding, check: Check) -> Finding:
+        if finding.outcome != "ok" or not check.needs.daemonsets:
+            return finding
+        nodes = self._daemonset_nodes
+        if check.needs.daemonsets == "if alone" and not nodes.are_alone:
+            return finding
+        missing = nodes.missing()
+        return _unknown(finding, missing) if missing else nodes.stated_in(finding)
+
+    @cached_property
+    def _daemonset_nodes(self) -> DaemonSetNodes:
+        return DaemonSetNodes(self._recorded, self.subjects.inventory)
 
     def _with_sides(self, finding: Finding, case: _Case) -> Finding:
         """Returns an ok of operations with the sides of a partition on which the subject had clients."""
@@ -173,7 +188,7 @@ class Grounds:
 
     def _judge(self, case: _Case, run: Run, gap: Gap | None) -> Finding:
         check, options = case.check, case.options
-        finding = check.judge(run, options)
+        finding = _with_needed_settle(check.judge(run, options), run)
         if finding.outcome == "unknown":
             return self._explained(finding, case.own)
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
@@ -441,6 +456,20 @@ class Grounds:
     @cached_property
     def _unenforced(self) -> Missing | None:
         return Missing("real", why) if (why := unenforced(self._recorded)) else None
+
+
+def _with_needed_settle(finding: Finding, run: Run) -> Finding:
+    """Returns a finding that names the `settle` with which its check could have judged everything."""
+    if not finding.open_until or finding.outcome == "violated" or "settle" not in run.meta.phases:
+        return finding
+    healed, _ = run.meta.phases["settle"]
+    seconds = math.floor(max(finding.open_until) - healed) + 1
+    if finding.outcome == "ok":
+        return replace(finding, gaps=(*finding.gaps, gaps.gap("run-too-short", check=finding.check, seconds=seconds)))
+    if finding.looked_at:
+        return finding
+    summary = f"nothing to check: the run ended before the cluster had had its time to react; set `settle: {seconds}s`"
+    return replace(finding, summary=summary)
 
 
 def _asks_for_failures(condition: AskedCondition) -> bool:

@@ -20,6 +20,15 @@ ObjectName = tuple[str, str]
 """An object's kind, and its name with the namespace. It names no cluster, because a hub's object stands for copies."""
 _BETWEEN = ("ReplicaSet", "Job")
 """These kinds own pods, and may have an owner themselves."""
+_FOR_LOST_NODES = ("DeletionByTaintManager", "DeletionByPodGC")
+
+
+@dataclass(frozen=True, slots=True)
+class Disruption:
+    """A pod has lost its readiness or was evicted. Unless that was decided `by_control_plane`, its kubelet said so."""
+
+    time: float
+    by_control_plane: bool
 
 
 @dataclass(slots=True)
@@ -35,6 +44,7 @@ class SeenPod:
     since: float = math.inf
     until: float = math.inf
     owners: tuple[ObjectName, ...] = ()
+    disruptions: list[Disruption] = field(default_factory=list)
 
     @property
     def group(self) -> tuple[str, ObjectName]:
@@ -93,6 +103,8 @@ class Inventory:
 
 
 def _follow(pod: SeenPod, event: ObjectEvent) -> None:
+    if disruption := _disruption(pod.object, event):
+        pod.disruptions.append(disruption)
     pod.object = event.object
     if (labels := meta.labels_of(event.object)) not in pod.labels:
         pod.labels.append(labels)
@@ -100,6 +112,27 @@ def _follow(pod: SeenPod, event: ObjectEvent) -> None:
         pod.node, pod.since = in_world(pod.cluster, node), event.time
     if event.type == "DELETED" or views.pod_terminal(event.object):
         pod.until = min(pod.until, event.time)
+
+
+def _disruption(before: Object, event: ObjectEvent) -> Disruption | None:
+    """A pod that a rollout deletes, or that finishes its work, loses its readiness in good order."""
+    pod = event.object
+    if (reason := _eviction_reason(pod)) and not _eviction_reason(before):
+        return Disruption(event.time, by_control_plane=reason in _FOR_LOST_NODES)
+    if views.pod_ready(pod) or not views.pod_ready(before):
+        return None
+    if meta.deleting(pod) or views.pod_phase(pod) == "Succeeded":
+        return None
+    # The node lifecycle controller changes only the condition Ready.
+    containers = (pod.get("status") or {}).get("containerStatuses") or ()
+    return Disruption(event.time, by_control_plane=all(each.get("ready") for each in containers))
+
+
+def _eviction_reason(pod: Object) -> str:
+    """A drain or an `evict` knows by itself which pods it has evicted."""
+    target = meta.condition(pod, "DisruptionTarget") or {}
+    reason = str(target.get("reason", "")) if target.get("status") == "True" else ""
+    return reason if reason in (*_FOR_LOST_NODES, "TerminationByKubelet") else ""
 
 
 def _owner_of(obj: Object) -> ObjectName | None:

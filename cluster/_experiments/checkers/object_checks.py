@@ -6,7 +6,7 @@ The objects are those that the run's own observer saw, one watch event after the
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster._experiments.checkers.checker import Finding, nothing_to_check
@@ -28,6 +28,13 @@ class ViolationCollector:
     violations: list[str] = field(default_factory=list)
     objects: list[tuple[str, str, str]] = field(default_factory=list)
     hosts: list[str] = field(default_factory=list)
+    open_until: list[float] = field(default_factory=list)
+
+    def is_due(self, time: float, run: Run) -> bool:
+        """Returns whether the run has lasted until something can be judged. If not, the finding says so."""
+        if time > run.meta.seconds:
+            self.open_until.append(time)
+        return time <= run.meta.seconds
 
     def add_violation(self, sentence: str, *shown: Object, hosts: Iterable[str] = ()) -> None:
         """Adds a violation that concerns these hosts or machines."""
@@ -37,6 +44,9 @@ class ViolationCollector:
 
     def finding(self, what: str) -> Finding:
         """`what` was checked: "events of pods"."""
+        return replace(self._finding(what), open_until=tuple(self.open_until))
+
+    def _finding(self, what: str) -> Finding:
         if self.violations:
             evidence = {"objects": [list(entry) for entry in dict.fromkeys(self.objects)]}
             first, more = self.violations[0], len(self.violations) - 1

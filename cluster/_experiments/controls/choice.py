@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from cluster._experiments.checkers.application import application_of, pods_struck, without_addons
 from cluster._experiments.checkers.federation.losses import separates
 from cluster._experiments.checkers.unmodelled import has_volume
 from cluster._experiments.checkers.work.mechanisms import WORK, Mechanisms
+from cluster._experiments.checkers.work.timers import WAITS
 from cluster._experiments.controls import catalogue
 from cluster._experiments.controls.claims import Claim
 from cluster._experiments.controls.control import Control
@@ -24,7 +26,14 @@ def of_variant(variant: Variant) -> Control:
 
 
 def of_named_mechanisms(run: Run) -> list[Control]:
-    return [catalogue.CONTROLS[name] for name in filter(Mechanisms(run).is_own, run.meta.tests)]
+    mechanisms = Mechanisms(run)
+    return [_control_of(name, mechanisms) for name in filter(mechanisms.is_own, run.meta.tests)]
+
+
+def _control_of(name: str, mechanisms: Mechanisms) -> Control:
+    """A control takes a wait away altogether. So it fails a run that has seen only the wait's beginning too."""
+    control = catalogue.CONTROLS[name]
+    return replace(control, tests=WAITS[name].shows) if mechanisms.was_cut_short(name) else control
 
 
 def of_claims(claims: Sequence[Claim], run: Run) -> Iterator[Control]:
@@ -32,7 +41,7 @@ def of_claims(claims: Sequence[Claim], run: Run) -> Iterator[Control]:
     mechanisms = Mechanisms(run)
     for name, control in catalogue.CONTROLS.items():
         if _bears_on(control, claims) and mechanisms.is_own(name) and mechanisms.had_work(name):
-            yield control
+            yield _control_of(name, mechanisms)
     has_lost_member = any(separates(run, fault, member) for fault in run.strikes for member in run.members)
     if has_lost_member and _bears_on(catalogue.PROMPT_FAILOVER, claims):
         yield catalogue.PROMPT_FAILOVER

@@ -41,6 +41,10 @@ from cluster._world.sim import SimWorld
 
 MARGIN = 120.0
 """Seconds after the estimated end of a run at which fault rules that are still in force expire."""
+_FIRST_PAUSE = 2.0
+"""Seconds until a run asks its checks again whether it may end. Each further pause is twice as long, since asking costs
+as much as judging."""
+_BEYOND_DUE = 0.05
 
 
 class Runner:
@@ -228,6 +232,8 @@ class Runner:
     async def _settle(self) -> None:
         self.log.start_phase("settle")
         await asyncio.sleep(self.scenario.settle)
+        if self.scenario.waits_for_checks:
+            await self._wait_for_checks()
         await cluster_setup.wait_for_blocked_hosts(self.context)
         if self.context.inspector is not None:
             from cluster._experiments.execution.inspection.recovery import finish
@@ -238,6 +244,26 @@ class Runner:
         await self.workloads.read_finally()
         for cluster in self.context.clusters():
             cluster.log.finals.update(await final_state.collect(cluster))
+
+    async def _wait_for_checks(self) -> None:
+        """Goes on while a check cannot judge the end. The clients go on too, since other checks count their silence."""
+        from cluster._experiments.checkers import quiet_time  # it imports all checks
+
+        requests, pause = quiet_time.needing_quiet(self.scenario.checks), _FIRST_PAUSE
+        while requests and not self.log.problem:
+            left = quiet_time.open_until(self._observed(), requests) - self.log.now()
+            if left <= 0:
+                return
+            if pause == _FIRST_PAUSE:
+                self.log.report_progress(f"waiting up to {left:.1f} s more, until the checks can judge the end")
+            await asyncio.sleep(min(left + _BEYOND_DUE, pause))
+            pause *= 2
+
+    def _observed(self) -> Run:
+        """Returns the faults and the objects' histories so far, without the journal."""
+        members = {name: self._member_record(name) for name in self.context.member_names}
+        events = self.log.events.snapshot()
+        return Run(self._meta(""), "", strikes=tuple(self.log.faults), events=events, members=members)
 
     async def _end(self) -> None:
         """Stop the workloads, undo what is still in force, keep the containers' logs, and delete the run's data from a

@@ -334,6 +334,9 @@ class Nemesis:
     """Maps each field to its place in the file, and "" to that of the section."""
 
 
+SETTLE = 2.0
+
+
 @dataclass(frozen=True, slots=True)
 class Scenario:
     """`teaches`: what one learns, in a few sentences. `worlds`: where it makes sense. `seconds`: how long the timeline
@@ -350,7 +353,7 @@ class Scenario:
     steady: SteadyState = SteadyState()
     timeline: tuple[Step, ...] = ()
     seconds: float = 10.0
-    settle: float = 2.0
+    settle: float = SETTLE
     checks: tuple[CheckSpec, ...] = ()
     text: str = ""
     """The file, as it was read."""
@@ -374,6 +377,13 @@ class Scenario:
     """Entries without faults, which run between the steady state and the start of the clients."""
     tests: tuple[str, ...] = ()
     """The mechanisms that it means to test, each of which must have had work."""
+    states_settle: bool = field(default=False, compare=False)
+    """Whether the file states `settle`, though perhaps with the default value."""
+
+    @property
+    def waits_for_checks(self) -> bool:
+        """Whether the run goes on after the default `settle` while a check cannot judge its end."""
+        return not self.states_settle and self.settle == SETTLE
 
     @property
     def entries(self) -> tuple[Step, ...]:

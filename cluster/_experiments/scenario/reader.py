@@ -197,6 +197,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         warm_up=timeline.steps(given["warmUp"], reading) if "warmUp" in given else (),
         seconds=seconds,
         settle=plain.get("settle", TOP["settle"].default),
+        states_settle="settle" in given,
         checks=_checks(given["checks"], reading) if "checks" in given else (),
         stand_ins=tuple(plain.get("standIns", ())),
         real_images=plain.get("realImages", False),

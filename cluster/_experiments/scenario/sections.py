@@ -39,7 +39,11 @@ TOP: Mapping[str, FieldSpec] = {
     "timeline": FieldSpec("steps", "actions, in order", ()),
     "nemesis": FieldSpec("nemesis", "faults that each seed draws anew, beside the timeline: `all`, or a mapping"),
     "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
-    "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
+    "settle": FieldSpec(
+        "duration",
+        "time for which the workload continues after healing; unless stated, as much longer as a check needs",
+        2.0,
+    ),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
     "tests": FieldSpec("words", "mechanisms that it tests; the verdict is unknown if one of them had no work", ()),
     "controls": FieldSpec("variants", "broken variants on which checks must fail, for `run --control`", ()),

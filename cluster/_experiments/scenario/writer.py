@@ -90,7 +90,7 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     if scenario.timeline:
         result["timeline"] = [step_to_dict(s) for s in scenario.timeline]
     result["duration"] = format_duration(scenario.seconds)
-    if scenario.settle != TOP["settle"].default:
+    if not scenario.waits_for_checks:
         result["settle"] = format_duration(scenario.settle)
     result["checks"] = [_check(c) for c in scenario.checks]
     result |= _fields(TOP, {"tests": scenario.tests, "controls": scenario.controls, "disabled": scenario.disabled})

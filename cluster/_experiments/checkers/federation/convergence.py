@@ -42,7 +42,7 @@ def _check(run: Run, options: Options) -> Finding:
             summary = f"at the end ({end:.1f} s), as {within:g} s before it: {lasting[0]}{more}"
             return Finding(NAME, "violated", summary, looked_at, (summary, *lasting[1:MAX_SENTENCES]))
         summary = f"the run ended less than {within:g} s after a fault or a change, so raise `settle`: {now[0]}"
-        return Finding(NAME, "unknown", summary, looked_at, now[:MAX_SENTENCES])
+        return Finding(NAME, "unknown", summary, looked_at, now[:MAX_SENTENCES], open_until=[end + within])
     if unseen := sorted({kind for kind, _ in placed} - state.recorded):
         summary = f"a run does not record {unseen[0]} objects; name the other kinds in the option `kinds`"
         return Finding(NAME, "unknown", summary, looked_at)
@@ -74,7 +74,7 @@ CHECKS: Mapping[str, Check] = {
             ),
             "kinds": Option("words", "compare only objects of these kinds; empty: all", ()),
         },
-        needs=Needs(time="end"),
+        needs=Needs(time="end", quiet=True),
         clusters="compared",
     )
 }

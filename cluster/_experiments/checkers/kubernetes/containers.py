@@ -15,7 +15,7 @@ from dataclasses import dataclass
 
 from cluster._base import timers
 from cluster._experiments.checkers.checker import Check, Finding, Needs
-from cluster._experiments.checkers.fault_windows import Window, without_gaps
+from cluster._experiments.checkers.fault_windows import Window, fault_end, without_gaps
 from cluster._experiments.checkers.lost_hosts import api_outages, timing_of
 from cluster._experiments.checkers.object_checks import (
     Object,
@@ -117,11 +117,24 @@ def kubelet_ready_windows(run: Run) -> dict[str, list[tuple[float, float]]]:
     return found
 
 
+def longest_reconnect(run: Run) -> float:
+    return _BACKOFF_IN_KEEPALIVES * timing_of(run).watch_keepalive
+
+
+def _all_connected(run: Run, reconnect: float | None) -> float:
+    """Returns the time from which no fault excuses a kubelet any longer."""
+    if reconnect is None:
+        reconnect = longest_reconnect(run)
+    ends = [fault_end(fault, run) + reconnect for fault in run.strikes]
+    ends += [until + 2 * reconnect for _, until in api_outages(run)]
+    return max(ends, default=0.0)
+
+
 def connected_windows(run: Run, reconnect: float | None) -> dict[str, list[Window]]:
     """Returns the same windows without the outages of the API, and without the time in which a node's components open
     their watches again. A node's first window follows no outage. None stands for a watch's longest back-off."""
     if reconnect is None:
-        reconnect = _BACKOFF_IN_KEEPALIVES * timing_of(run).watch_keepalive
+        reconnect = longest_reconnect(run)
     # A restarted apiserver answers the resumed watch with Expired, and a second back-off comes before the list.
     outages = [(since, until + 2 * reconnect) for since, until in api_outages(run)]
     connected = {}
@@ -228,6 +241,8 @@ def check_graceful_termination(run: Run, options: Options) -> Finding:
             continue
         violations.looked_at += 1
         grace = float(pod["metadata"].get("deletionGracePeriodSeconds") or 0)
+        if meta.uid_of(pod) in marked:
+            violations.is_due(max(since, _all_connected(run, options["reconnect"])) + grace + options["within"], run)
         begun, to = _longest_overlap(windows.get(node, []), since, until)
         if to - begun > grace + options["within"]:
             violations.add_violation(
@@ -345,8 +360,10 @@ def check_status_restored(run: Run, options: Options) -> Finding:
     the run for pods without probes."""
     violations, objects = ViolationCollector("ready-again"), ObjectCache()
     windows = connected_windows(run, options.values.get("reconnect"))
+    changed: dict[str, float] = {}
     for event in observer_events(run, "Pod"):
         objects.apply(event)
+        changed[meta.uid_of(event.object)] = event.time
     # The kubelet corrects a status only in its periodic pass.
     within = options["within"] + float(run.meta.timing.get("node_status_update", 0.0))
     since: dict[str, dict[str, float]] = {}
@@ -357,7 +374,12 @@ def check_status_restored(run: Run, options: Options) -> Finding:
         node, running = views.pod_node(pod), since.get(meta.uid_of(pod), {})
         names = [c["name"] for c in views.containers(pod)]
         probed = any("readinessProbe" in c or "startupProbe" in c for c in views.containers(pod))
-        if not node or probed or not views.is_pod_active(pod) or any(name not in running for name in names):
+        if not node or probed or not views.is_pod_active(pod):
+            continue
+        if not views.pod_ready(pod) and _is_said_to_run(pod):
+            connected = _all_connected(run, options.values.get("reconnect"))
+            violations.is_due(max(changed[meta.uid_of(pod)], connected) + within, run)
+        if any(name not in running for name in names):
             continue
         violations.looked_at += 1
         begun = max(running.values())
@@ -371,6 +393,11 @@ def check_status_restored(run: Run, options: Options) -> Finding:
                 hosts=[node],
             )
     return violations.finding("running pods without probes at the end")
+
+
+def _is_said_to_run(pod: Object) -> bool:
+    states = [each.get("state") or {} for each in (pod.get("status") or {}).get("containerStatuses") or ()]
+    return bool(states) and all("running" in state for state in states)
 
 
 EVENTS, RECORDS, BOTH = ("events",), ("records",), ("records", "events")
@@ -397,7 +424,7 @@ CHECKS: Mapping[str, Check] = {
         check_graceful_termination,
         _WITH_FAULTS,
         {**AFTER_GRACE, **RECONNECT},
-        needs=Needs(kinds=("Pod", "Node")),
+        needs=Needs(kinds=("Pod", "Node"), quiet=True),
     ),
     "own-status": Check(
         "The status of a pod is about its own containers.", check_status_uid, EVENTS, needs=Needs(kinds=("Pod",))
@@ -416,7 +443,7 @@ CHECKS: Mapping[str, Check] = {
         check_status_restored,
         _WITH_FAULTS,
         {**WITHIN, **RECONNECT},
-        needs=Needs(kinds=("Pod", "Node"), time="end"),
+        needs=Needs(kinds=("Pod", "Node"), time="end", quiet=True),
     ),
     "crash-backoff": Check(
         "Restarts of a crashing container are delayed by an increasing back-off.", check_crash_backoff, RECORDS

@@ -9,7 +9,7 @@ from operator import itemgetter
 from typing import Any
 
 from cluster._base import timers
-from cluster._experiments.checkers.checker import Check, Finding, Located, Needs, Violation
+from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation
 from cluster._experiments.checkers.kubernetes.node_taints import is_evicted_by_taint, taint_periods, tolerated_seconds
 from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
 from cluster._experiments.checkers.numbers import counted
@@ -167,8 +167,14 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
         sentence = f"{describe_object(pod)} was evicted from {node}, though it tolerates that node's taints for ever"
         violations.add_violation(sentence, pod, hosts=[node])
     for daemon_set in sets.values():
-        for sentence, hosts in _missing_pods(run, nodes, daemon_set, changed, run.meta.seconds - options["within"]):
-            violations.add_violation(sentence, daemon_set, hosts=hosts)
+        for name in _uncovered_nodes(nodes, daemon_set):
+            since = max(changed.get(meta.uid_of(daemon_set), 0.0), changed.get(name, 0.0))
+            if violations.is_due(since + options["within"], run):
+                sentence = (
+                    f"{name} has no pod of {describe_object(daemon_set)} at the end ({run.meta.seconds:.1f} s), though "
+                    f"the node is Ready and eligible, and neither has changed since {since:.1f} s"
+                )
+                violations.add_violation(sentence, daemon_set, hosts=[name])
         violations.looked_at += 1
     finding = violations.finding("DaemonSets and their pods")
     seen = {meta.uid_of(event.object) for event in observer_events(run, "DaemonSet")}
@@ -201,24 +207,17 @@ def _eligibility(node: Object) -> tuple[object, ...]:
     return (node.get("spec"), meta.labels_of(node), views.node_ready(node))
 
 
-def _missing_pods(
-    run: Run, nodes: SchedulerView, daemon_set: Object, changed: Mapping[str, float], latest: float
-) -> Iterator[Located]:
+def _uncovered_nodes(nodes: SchedulerView, daemon_set: Object) -> Iterator[str]:
     uid = meta.uid_of(daemon_set)
     template: dict[str, Any] = daemon_set["spec"]["template"]
     for name, node in sorted(nodes.objects.by_kind("Node").items()):
-        since = max(changed.get(uid, 0.0), changed.get(name, 0.0))
-        if since > latest or not views.node_ready(node) or not views.node_matches(template, node):
+        if not views.node_ready(node) or not views.node_matches(template, node):
             continue
         taints = [t for t in views.taints(node) if t.get("key") != "node.kubernetes.io/unschedulable"]
         if views.untolerated_taint(taints, views.tolerations(template)) is not None:
             continue
         if not any(_daemon_set_uid(pod) == uid and not meta.deleting(pod) for pod in nodes.pods_on_node(name)):
-            sentence = (
-                f"{name} has no pod of {describe_object(daemon_set)} at the end ({run.meta.seconds:.1f} s), though the "
-                f"node is Ready and eligible, and neither has changed since {since:.1f} s"
-            )
-            yield sentence, [name]
+            yield name
 
 
 CHECKS: Mapping[str, Check] = {
@@ -231,6 +230,6 @@ CHECKS: Mapping[str, Check] = {
                 "duration", "time that a missing pod may take after the last change", 8.0, grows_with=timers.SETTLED
             )
         },
-        needs=Needs(kinds=("Pod", "Node", "DaemonSet")),
+        needs=Needs(kinds=("Pod", "Node", "DaemonSet"), quiet=True, daemonsets="always"),
     ),
 }

@@ -25,7 +25,7 @@ def _check_expiry(run: Run, options: Options) -> Finding:
             finished[uid] = (finished[uid][0] if uid in finished else event.time, job)
     for uid, (since, job) in finished.items():
         ttl, lived = job["spec"].get("ttlSecondsAfterFinished"), deleted.get(uid, run.meta.seconds) - since
-        if ttl is None or (uid not in deleted and lived <= ttl + options["within"]):
+        if ttl is None or (uid not in deleted and not violations.is_due(since + ttl + options["within"], run)):
             continue
         violations.looked_at += 1
         if not ttl - options["slack"] <= lived <= ttl + options["within"]:
@@ -44,6 +44,6 @@ CHECKS: Mapping[str, Check] = {
             "within": Option("duration", "how late it may be", 10.0, grows_with=timers.RECONCILED),
             "slack": Option("duration", "how early it may be: stamps have whole seconds", 2.0),
         },
-        needs=Needs(kinds=("Job",)),
+        needs=Needs(kinds=("Job",), quiet=True),
     ),
 }

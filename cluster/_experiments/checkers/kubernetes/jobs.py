@@ -152,7 +152,10 @@ def _check_counting(run: Run, options: Options) -> Finding:
     for event in observer_events(run, "Job", "Pod"):
         raw: Mapping[str, Any] = {"type": event.type, "object": {**event.object, "kind": event.kind}}
         found += histories.apply(raw, event.time)
-    found += histories.uncounted(run.meta.seconds - options["within"])
+    overdue = list(histories.uncounted(run.meta.seconds - options["within"]))
+    if len(list(histories.uncounted())) > len(overdue):
+        violations.is_due(max(tracked.time for tracked in histories.pods.values()) + options["within"], run)
+    found += overdue
     for violation in found:
         violations.add_violation(violation.sentence)
     violations.looked_at = sum(views.pod_terminal(tracked.pod) for tracked in histories.pods.values())
@@ -165,6 +168,6 @@ CHECKS: Mapping[str, Check] = {
         _check_counting,
         ("events",),
         {"within": Option("duration", "time that counting an ended pod may take", 8.0, grows_with=timers.SETTLED)},
-        needs=Needs(kinds=("Pod", "Job")),
+        needs=Needs(kinds=("Pod", "Job"), quiet=True),
     ),
 }

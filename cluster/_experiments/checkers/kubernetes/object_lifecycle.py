@@ -211,7 +211,7 @@ def check_garbage_collected(run: Run, options: Options) -> Finding:
             violations.looked_at += 1
             left = max(gone.get(o["uid"], 0.0) for o in owners)
             orphaned = max(left, seen[meta.uid_of(obj)])
-            if any(o["uid"] in alive for o in owners) or run.meta.seconds - orphaned <= options["within"]:
+            if any(o["uid"] in alive for o in owners) or not violations.is_due(orphaned + options["within"], run):
                 continue
             names = ", ".join(f"{o['kind']} {o['name']} (uid {o['uid']})" for o in owners)
             violations.add_violation(
@@ -247,7 +247,7 @@ CHECKS: Mapping[str, Check] = {
         check_garbage_collected,
         EVENTS,
         {"within": Option("duration", "time after the last owner's deletion", 3.0, grows_with=timers.RECONCILED)},
-        needs=Needs(time="end"),
+        needs=Needs(time="end", quiet=True),
     ),
     "controllers-spare": Check(
         "No controller deletes an object without owners, or with one that exists.",

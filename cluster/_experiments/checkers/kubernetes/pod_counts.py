@@ -130,6 +130,6 @@ CHECKS: Mapping[str, Check] = {
         check_pods_bounded,
         ("events", "records", "strikes"),
         {"slack": Option("duration", "time by which an eviction may seem early", 1.0)},
-        needs=Needs(kinds=("Pod", "Node", *_CONTROLLERS)),
+        needs=Needs(kinds=("Pod", "Node", *_CONTROLLERS), daemonsets="if alone"),
     ),
 }

@@ -117,6 +117,7 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
     if not looked_at:
         return nothing_to_check(name, "deleted pods")
     stuck: list[str] = []
+    open_until: list[float] = []
     unexplained: list[str] = []
     evidence: list[list[str]] = []
     for pod in objects.by_kind("Pod").values():
@@ -124,6 +125,8 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
         grace = _grace(pod)
         since = marked.get(uid, math.inf)
         if run.meta.seconds - since <= grace + options["within"]:
+            if uid in marked:
+                open_until.append(since + grace + options["within"])
             continue
         head = f"{describe_object(pod)} has been Terminating for {run.meta.seconds - since:.1f} s"
         head += f" (deleted at {since:.1f} s, grace period {grace:g} s)"
@@ -141,7 +144,8 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
     if late:
         more = f" (and {len(late) - 1} more)" if len(late) > 1 else ""
         summary += f"; {late[0]}{more}"
-    return Finding(name, "ok", summary, looked_at, [*stuck, *late], {}, figures | {"stayed": float(len(late))})
+    figures["stayed"] = float(len(late))
+    return Finding(name, "ok", summary, looked_at, [*stuck, *late], {}, figures, open_until=open_until)
 
 
 def _explain_late_removal(run: Run, objects: ObjectCache, event: ObjectEvent, since: float, within: float) -> list[str]:
@@ -191,6 +195,6 @@ CHECKS: Mapping[str, Check] = {
         _check_terminating_pods,
         ("events", "strikes"),
         {"within": Option("duration", "time after the grace period", 2.0, grows_with=timers.SETTLED)},
-        needs=Needs(kinds=("Pod", "Node")),
+        needs=Needs(kinds=("Pod", "Node"), quiet=True),
     ),
 }

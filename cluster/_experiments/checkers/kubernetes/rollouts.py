@@ -83,9 +83,9 @@ def check_replicas_reached(run: Run, options: Options) -> Finding:
             changed[reference["uid"] if reference else meta.uid_of(event.object)] = event.time
     for owner in [obj for kind in _SETS for obj in objects.by_kind(kind).values()]:
         uid = meta.uid_of(owner)
-        if meta.deleting(owner) or changed[uid] > run.meta.seconds - options["within"]:
+        if meta.deleting(owner) or meta.condition(owner, "ReplicaFailure") is not None:
             continue
-        if meta.condition(owner, "ReplicaFailure") is not None:
+        if not violations.is_due(changed[uid] + options["within"], run):
             continue
         violations.looked_at += 1
         selected = from_workload_selector(owner["spec"].get("selector"))
@@ -254,7 +254,7 @@ CHECKS: Mapping[str, Check] = {
                 "duration", "time that the controller has after the last change", 4.0, grows_with=timers.RECONCILED
             )
         },
-        needs=Needs(kinds=("Pod", "ReplicaSet", "ReplicationController", "StatefulSet"), time="end"),
+        needs=Needs(kinds=("Pod", "ReplicaSet", "ReplicationController", "StatefulSet"), time="end", quiet=True),
     ),
     "rollout-surge": Check(
         "During a rollout a Deployment's ReplicaSets ask for at most replicas and maxSurge.",

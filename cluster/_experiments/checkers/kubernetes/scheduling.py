@@ -243,27 +243,26 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
                 changed[name] = event.time
         if event.kind == "Pod" and event.type == "ADDED":
             changed[meta.uid_of(event.object)] = event.time
-    latest = run.meta.seconds - options["within"]
     undecided, profiles = [], profiles_of(run.meta.scheduler_config)
     for pod in nodes.objects.by_kind("Pod").values():
         violations.looked_at += 1
         profile = profiles.get(scheduler_name(pod))
-        if profile is None or not _is_pending(pod) or changed[meta.uid_of(pod)] > latest:
+        if profile is None or not _is_pending(pod):
             continue
         claims = _claims(pod, nodes.objects)
         if claims is None:
             continue
         volumes = [volume for claim in claims if (volume := _volume(claim, nodes.objects))]
-        if any(changed[meta.uid_of(each)] > latest for each in (*claims, *volumes)):
-            continue
         room = [
             n
             for n in nodes.objects.by_kind("Node").values()
-            if changed[meta.name_of(n)] < latest
-            and _fits(pod, n, nodes, profile)
-            and all(reachable_from(v, n) for v in volumes)
+            if _fits(pod, n, nodes, profile) and all(reachable_from(v, n) for v in volumes)
         ]
         if not room:
+            continue
+        room.sort(key=lambda node: changed[meta.name_of(node)])
+        since = max(changed[meta.name_of(room[0])], *(changed[meta.uid_of(each)] for each in (pod, *claims, *volumes)))
+        if not violations.is_due(since + options["within"], run):
             continue
         sentence = (
             f"{describe_object(pod)} has been unscheduled since {changed[meta.uid_of(pod)]:.3f} s, though "
@@ -430,6 +429,6 @@ CHECKS: Mapping[str, Check] = {
         check_pending_pods,
         EVENTS,
         {"within": Option("duration", "time that the scheduler has for it", 8.0, grows_with=timers.SCHEDULED)},
-        needs=Needs(kinds=("Pod", "Node", "PersistentVolumeClaim", "PersistentVolume"), time="end"),
+        needs=Needs(kinds=("Pod", "Node", "PersistentVolumeClaim", "PersistentVolume"), time="end", quiet=True),
     ),
 }

@@ -159,7 +159,7 @@ def _check_settled(run: Run, options: Options) -> Finding:
 
     def report(obj: Object, other: str, text: str) -> None:
         """Unless it or the object with the uid `other` has changed so lately that controllers may be at work."""
-        if run.meta.seconds - max(changed[meta.uid_of(obj)], changed.get(other, 0.0)) > options["within"]:
+        if violations.is_due(max(changed[meta.uid_of(obj)], changed.get(other, 0.0)) + options["within"], run):
             violations.add_violation(f"at the end {describe_object(obj)} {text}", obj)
 
     claims = {meta.uid_of(claim): claim for claim in objects.by_kind(CLAIM).values()}
@@ -209,6 +209,6 @@ CHECKS: Mapping[str, Check] = {
         _check_settled,
         ("records", "events"),
         {"within": Option("duration", "time for the controllers", 4.0, grows_with=timers.SETTLED)},
-        needs=Needs(kinds=("Pod", "Node", "PersistentVolumeClaim", "PersistentVolume"), time="end"),
+        needs=Needs(kinds=("Pod", "Node", "PersistentVolumeClaim", "PersistentVolume"), time="end", quiet=True),
     ),
 }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -9,7 +10,8 @@ from functools import cached_property
 from cluster._base.cluster_names import HUB
 from cluster._experiments.checkers.checker import Missing
 from cluster._experiments.checkers.gaps import Gap, gap
-from cluster._experiments.checkers.work import cluster, hub, scheduler, store
+from cluster._experiments.checkers.lost_hosts import timing_of
+from cluster._experiments.checkers.work import cluster, hub, scheduler, store, timers
 from cluster._experiments.checkers.work.aftermath import Aftermath
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.run import Run
@@ -130,6 +132,13 @@ WORK: Mapping[str, Work] = {
     **_of(works=_OF_HUB | _OF_VOLUMES),
 }
 """Maps each name in `scenario.mechanisms.MECHANISMS` to its work."""
+_ACTS_AS = {
+    ("pods", "terminating"): "toleration-time",
+    ("node", "is NotReady"): "node-grace",
+    ("nodes", "are NotReady"): "node-grace",
+    ("node", "is Unknown"): "node-grace",
+}
+"""The subject and the predicate of the conditions that show the end of a mechanism's wait."""
 
 
 class Mechanisms:
@@ -154,13 +163,37 @@ class Mechanisms:
     def missing(self) -> Missing | None:
         """Returns a ground if a mechanism that the scenario names under `tests` had no work."""
         idle = [name for name in self._run.meta.tests if self.is_own(name) and not self.had_work(name)]
+        if not idle:
+            return None
         lacks = ", and ".join(dict.fromkeys(WORK[name].lack for name in idle))
         text = f"`tests` names {' and '.join(idle)}, which had no work in the time of the faults: {lacks}"
-        return Missing("work", f"{text}; change the faults, or name another mechanism") if idle else None
+        if short := next(filter(None, (timers.too_short(self._run, name) for name in idle)), ""):
+            text += f"; {short}"
+        busy = [name for name in WORK if self.is_own(name) and self.had_work(name)]
+        others = f"name a mechanism that had work: {', '.join(busy)}" if busy else "leave out `tests`"
+        return Missing("work", f"{text}; change the faults, or {others}")
+
+    def was_cut_short(self, name: str) -> bool:
+        """Returns whether a mechanism waits on a timer, and the faults ended before that ran out."""
+        return name in timers.WAITS and not any(map(timers.WAITS[name].ran_out, self._clusters))
 
     def gaps(self) -> Iterator[Gap]:
         if foreign := [name for name in self._run.meta.tests if not self.is_own(name)]:
             yield gap("mechanism-unseen", mechanisms=", ".join(foreign))
+        named = [name for name in self._run.meta.tests if name in timers.WAITS and self.had_work(name)]
+        for name in dict.fromkeys([*named, *self._awaited_in_vain()]):
+            if self.is_own(name) and self.was_cut_short(name):
+                wait = timers.WAITS[name]
+                takes = f", which takes up to {math.ceil(wait.seconds(timing_of(self._run)))} s" if wait.seconds else ""
+                yield gap("fault-too-short", mechanism=name, event=wait.event + takes)
+
+    def _awaited_in_vain(self) -> Iterator[str]:
+        """Yields the mechanisms that an await expects never to act, if no node was lost for as long as they need."""
+        never = (each.condition for each in self._run.moments if each.condition and each.condition.never)
+        for name in filter(None, (_ACTS_AS.get((each.subject, each.predicate)) for each in never)):
+            seconds = timers.WAITS[name].seconds
+            if seconds and 0 < timers.longest_node_loss(self._run) < seconds(timing_of(self._run)):
+                yield name
 
     @cached_property
     def _clusters(self) -> list[Aftermath]:

@@ -41,10 +41,12 @@ def lost_unsynced_in_volumes(seen: Aftermath) -> bool:
     return any(not loss.spared for cut in cuts for loss in cut.losses or ())
 
 
-def refused_without_quorum(seen: Aftermath) -> bool:
+def refused_without_quorum(seen: Aftermath, for_at_least: float = 0.0) -> bool:
     """Returns whether a running member lacked a majority, while clients failed or no other member had one."""
     run, members = seen.run, hosts_of(seen.run, "store")
     for since, until in _outages(run) if run.meta.engine == "raft" else ():
+        if until - since < for_at_least:
+            continue
         middle = (since + until) / 2
         reach = Reach.at(run, middle)
         running = [member for member in members if reach.runs(member, middle)]

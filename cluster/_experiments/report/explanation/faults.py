@@ -6,7 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
-from cluster._experiments.checkers.application import touch_of
+from cluster._experiments.checkers.application import struck_targets, touch_of
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
@@ -54,11 +54,13 @@ def listed(run: Run, faults: Sequence[InjectedFault]) -> list[str]:
 
 
 def victims(
-    fault: InjectedFault, scope: Scope, objects: ObjectCache, sites: Collection[str], until: float
+    run: Run, fault: InjectedFault, scope: Scope, objects: ObjectCache, sites: Collection[str], until: float
 ) -> Iterator[str]:
     """Yields which of the clients' machines, endpoints and connections the fault struck. `objects` are those at its
     start, and what happened after `until` is left out. A Service's only endpoint comes first."""
-    struck, known = struck_by(fault), objects.by_kind("Pod")
+    struck, known = struck_targets(fault), objects.by_kind("Pod")
+    spared_pods = scope.application is not None and touch_of(run, scope.application, fault) != "pods"
+    nodes_of = "the node of " if spared_pods else ""
     if own := sorted(struck.intersection(sites)):
         yield f"  It struck the clients' own machine: {some_of(own)}."
     for history in sorted(scope.services, key=lambda each: len(each.ready_at(fault.since)) != 1):
@@ -71,19 +73,11 @@ def victims(
             if (back := history.back_at(key, left)) < min(until, fault.until or math.inf):
                 kept += f", and again from {back:.1f} s"
             pod = pods.placed(known[key], objects)
-            yield f"  It struck pod {pod}, {share} of Service {history.key}, which listed it as ready {kept}."
+            yield f"  It struck {nodes_of}pod {pod}, {share} of Service {history.key}, which listed it as ready {kept}."
         if len(hit) > MAX_NAMED:
-            yield f"  In all it struck {len(hit)} of the {len(ready)} ready endpoints of Service {history.key}."
+            count = f"the nodes of {len(hit)}" if spared_pods else len(hit)
+            yield f"  In all it struck {count} of the {len(ready)} ready endpoints of Service {history.key}."
     yield from _connections(fault, scope)
-
-
-def struck_by(fault: InjectedFault) -> set[str]:
-    """Returns its targets. A partition names every side, and counts as striking all but a largest one."""
-    if not fault.groups or not set(fault.targets).issuperset(fault.groups[-1]):
-        return set(fault.targets)
-    sizes = sorted(map(len, fault.groups))
-    spared = sizes[-1] if sizes.count(sizes[-1]) == 1 else 0
-    return {name for group in fault.groups if len(group) != spared for name in group}
 
 
 def names_of(pod: Object, fault: InjectedFault) -> set[str]:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from cluster._experiments.checkers.application import struck_targets
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, observer_events
@@ -73,7 +74,7 @@ def _leader(run: Run, fault: InjectedFault, events: Sequence[ObjectEvent], seen:
     if not lease or len(holders) != 1:
         return
     name, end = meta.key_of(holders[0]), fault_end(fault, run)
-    if faults.struck_by(fault).isdisjoint(faults.names_of(holders[0], fault)):
+    if struck_targets(fault).isdisjoint(faults.names_of(holders[0], fault)):
         return
     later = [each for each in events if each.time > fault.since]
     taken = next((each for each in later if holder_of(each.object) not in ("", holder_of(lease))), None)

@@ -225,7 +225,7 @@ def _faults(run: Run, near: Sequence[InjectedFault], outage: Outage, seen: Obser
     for fault in near[: faults.MAX_NAMED]:
         yield faults.sentence(run, fault)
         until = max(fault_end(fault, run), _end(outage))
-        yield from faults.victims(fault, scope, pods.objects_at(seen.events, fault.since), sites, until)
+        yield from faults.victims(run, fault, scope, pods.objects_at(seen.events, fault.since), sites, until)
     yield from faults.unnamed(near)
 
 

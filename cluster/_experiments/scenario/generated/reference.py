@@ -66,7 +66,8 @@ _SHARED_FIELDS = {**LINK_FIELDS, "correlation": CORRELATION, "containers": CONTA
 
 _APPLICATION_CHECKS = (
     *("availability", "latency", "failover", "drains-end", "one-running-pod-per-identity", "one-writer-per-volume"),
-    *("replicas-over-clusters", "runs-once", "steady-state", "faults-hit", "own"),
+    *("daemonset-coverage", "pods-bounded", "replicas-over-clusters", "runs-once"),
+    *("steady-state", "faults-hit", "own"),
 )
 """The checks that the tester of an application chooses from, the most used first."""
 
