@@ -135,7 +135,7 @@ LIBRARY = (
 )
 """What lies below `cluster._library`, and so below every entrance."""
 
-STAGES = ("application", "sources", "trials", "causes", "patches", "report", "command")
+STAGES = ("application", "sources", "trials", "causes", "patches", "report", "cuts", "command")
 """The stages of `survive`. Each may import those before it."""
 SURVIVE_VALUES = (
     *(f"cluster._base.{name}" for name in "address_plan config documents errors formats printable units".split()),
@@ -479,7 +479,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._survive.report": up_to("patches"),
     "cluster._survive.report.sentences": (*up_to("patches"), *REPORT_VALUES),
     "cluster._survive.report.formats": (*up_to("patches"), *REPORT_VALUES),
-    "cluster._survive.command": (*up_to("report"), *RUNS_CLUSTERS),
+    "cluster._survive.cuts": up_to("report"),
+    "cluster._survive.command": (*up_to("cuts"), *RUNS_CLUSTERS),
     "cluster._entrances.testing": (
         "cluster._entrances.python",
         "cluster._library",

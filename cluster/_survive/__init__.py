@@ -8,5 +8,6 @@ trials        turns faults into runs, and measures their harm
 causes        finds why a run has done harm
 patches       tries the mends, and makes one diff of them
 report        the answer, its gate and its formats
+cuts          answers another question from the same parts: what each side of a partition can still do (`cap -f`)
 command       takes the user's arguments through these stages
 """

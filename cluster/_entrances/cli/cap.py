@@ -21,6 +21,7 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._base.state_folder import CAP, make_output_folder
+from cluster._entrances.cli import cap_files
 from cluster._entrances.cli import output as out
 from cluster._experiments.campaign.seeds import parse as parse_seeds
 from cluster._experiments.checkers.numbers import counted
@@ -287,20 +288,20 @@ def etcd_machines(names: Sequence[str], etcd: Etcd) -> dict[str, str]:
     "--world",
     type=click.Choice(["sim", "proc"]),
     default=None,
-    help="Compare in the simulator or with real processes.  [default: sim]",
+    help="Run in the simulator or with real processes.  [default: sim]",
 )
 @click.option("--seed", type=int, default=None, help="Seed of the simulator.  [default: 0]")
 @click.option(
     "--distance", type=float, default=None, help="Milliseconds between the sides without a partition.  [default: 10]"
 )
 @click.option(
-    "--out", "where", type=click.Path(path_type=Path), default=None, help="Folder for the page and the histories."
+    "--out", "where", type=click.Path(path_type=Path), default=None, help="Folder for the page and the other files."
 )
 @click.option(
     "--seconds",
     default=None,
     metavar="N[,N]",
-    help="Seconds that the partition lasts; several give a plot.  [default: 2.5; comparing: 10]",
+    help="Seconds that the partition lasts; several give a plot.  [default: 2.5; comparing: 10; -f: about 400]",
 )
 @click.option("--seeds", default=None, help="Plot the median of this many seeds, or of those from A to B-1: A:B.")
 @click.option(
@@ -310,6 +311,7 @@ def etcd_machines(names: Sequence[str], etcd: Etcd) -> dict[str, str]:
     show_default=True,
     help="Seconds that a reader waits after each answer. A writer waits twice as long.",
 )
+@cap_files.options
 @out.as_json
 @cluster_option(None, "Use the store of this running cluster.")
 def cap_command(
@@ -323,11 +325,18 @@ def cap_command(
     `dev` is up, give one of --engines, --world, --seed, --distance or --out.
 
     With several lengths, as in --seconds 1,4,16, or with --seeds, it is a sweep: it writes a table and a plot of
-    availability, staleness and lost writes against the length (docs/reference/data.md)."""
+    availability, staleness and lost writes against the length (docs/reference/data.md).
+
+    With -f PATH, it cuts your own application instead, and says what that can still do on each side
+    (docs/reference/cap.md). The exit status is then 1 if a Service is lost or a singleton or Job runs twice, and 2 if
+    that is unknown."""
+    lengths = None if seconds is None else _lengths(str(seconds))
+    cap_files.refuse_misfits(has_files=bool(comparing.get("paths")))
+    if comparing.get("paths"):
+        return cap_files.cut_files(comparing, lengths, output)
     if not 0.01 <= pause <= 2:
         raise UsageError(f"a pause of {pause:g} s is not possible", place="--pause", remedy="0.01 to 2")
-    given = {k: v for k, v in comparing.items() if v is not None}
-    lengths = None if seconds is None else _lengths(str(seconds))
+    given = {k: v for k, v in cap_files.store_flags(comparing).items() if v is not None}
     if cluster is not None and given:
         options = ", ".join(f"--{'out' if k == 'where' else k}" for k in given)
         remedy = "--cluster is for a running cluster, the others are for a comparison"

@@ -52,6 +52,7 @@ class Awaited(NamedTuple):
     time: float
     condition: str
     held: bool
+    is_for_answers: bool
 
 
 class PartitionRecord(NamedTuple):
@@ -119,4 +120,5 @@ def _resized(run: Run) -> Iterator[Resized]:
 def _awaited(run: Run) -> Iterator[Awaited]:
     for moment in run.moments:
         if moment.role == "await" and moment.condition is not None:
-            yield Awaited(moment.time, moment.condition.text, moment.outcome == "ok")
+            is_for_answers = moment.condition.subject == "operations"
+            yield Awaited(moment.time, moment.condition.text, moment.outcome == "ok", is_for_answers)
