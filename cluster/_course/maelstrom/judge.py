@@ -100,7 +100,7 @@ def _answers(settings: Settings, played: NodeRun) -> Finding:
     """Returns whether each kind of request has succeeded. To refuse every write is consistent, and no solution."""
     history = played.run.operations
     if not history:
-        return nothing_to_check("answers", "requests; raise --rate or --time-limit")
+        return nothing_to_check("answers", "requests", "raise --rate or --time-limit")
     served = {o.kind for o in history if o.outcome == "ok"}
     for o in history:
         if o.kind not in served:

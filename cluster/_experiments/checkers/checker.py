@@ -118,9 +118,9 @@ MAX_SENTENCES = 20
 """Violations whose sentences `summarize` keeps."""
 
 
-def nothing_to_check(check: str, what: str) -> Finding:
+def nothing_to_check(check: str, what: str, remedy: str = "bring some about, or leave out this check") -> Finding:
     """The finding of a check without input. `what` is missing: "operations on a lock"."""
-    summary = f"nothing to check: there are no {what}; bring some about, or leave out this check"
+    summary = "; ".join(filter(None, (f"nothing to check: there are no {what}", remedy)))
     return Finding(check, "unknown", summary, missing="data")
 
 

@@ -91,7 +91,7 @@ def _check_failover(run: Run, options: Options) -> Finding:
         what = f"faults that took away a node with pods of {options['workload']}"
         selector = _selector(run, options["workload"])
         if selector is None or not any(selector.matches(event.object) for event in observer_events(run, "Pod")):
-            return nothing_to_check(NAME, f"pods of {options['workload']}")
+            return nothing_to_check(NAME, f"pods of {options['workload']}", remedy="")  # the name is the mistake
         _check_workload_failover(run, selector, options, report)
     else:
         what = f"faults that took away the leader of {options['role']}"

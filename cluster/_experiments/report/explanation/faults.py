@@ -59,7 +59,7 @@ def victims(
     """Yields which of the clients' machines, endpoints and connections the fault struck. `objects` are those at its
     start, and what happened after `until` is left out. A Service's only endpoint comes first."""
     struck, known = struck_targets(fault), objects.by_kind("Pod")
-    spared_pods = scope.application is not None and touch_of(run, scope.application, fault) != "pods"
+    spared_pods = scope.application is not None and touch_of(run, scope.application, fault) == "nodes"
     nodes_of = "the node of " if spared_pods else ""
     if own := sorted(struck.intersection(sites)):
         yield f"  It struck the clients' own machine: {some_of(own)}."
