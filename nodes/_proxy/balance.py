@@ -7,12 +7,10 @@ from random import Random
 from zlib import crc32
 
 from cluster._base.errors import UsageError
+from cluster._kubernetes.api.own_metadata import LEAST_CONNECTIONS, SCHEDULERS
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 
-LEAST_CONNECTIONS = ("lc", "wlc", "sed", "nq")
-"""They choose alike, because kube-proxy gives all endpoints one weight; so do rr and wrr."""
-MODES = ("random", "round-robin", "rr", "wrr", *LEAST_CONNECTIONS, "sh", "dh")
-"""Random as with iptables and nftables, and the schedulers of ipvs: sh and dh hash the source and the destination."""
+MODES = SCHEDULERS
 REMEMBERED = 65_536
 """Most clients whose endpoint is remembered, over all rules. The least recent one is forgotten first."""
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, own_metadata
 from cluster._kubernetes.api.quantity import parse
 
-ANNOTATION = "capstan.dev/simulated-load"
+ANNOTATION = own_metadata.SIMULATED_LOAD
 
 
 def simulated_load(pod: dict[str, Any]) -> dict[str, float]:

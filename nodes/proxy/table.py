@@ -11,12 +11,12 @@ from dataclasses import astuple, dataclass, field, replace
 from typing import Any
 
 from cluster._base.address_plan import is_private
-from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api import meta, own_metadata, views
 
 Object = Mapping[str, Any]
 
 SERVICE_LABEL = "kubernetes.io/service-name"
-SCHEDULER = "capstan.dev/scheduler"
+SCHEDULER = own_metadata.SCHEDULER
 """The annotation by which a Service chooses one of `balance.MODES`."""
 AFFINITY_SECONDS = 10_800
 """The default of sessionAffinityConfig.clientIP.timeoutSeconds (Kubernetes: three hours)."""

@@ -10,7 +10,7 @@ from functools import partial
 from itertools import islice
 from typing import Any
 
-from cluster._kubernetes.api import addresses, formats, pod_warnings
+from cluster._kubernetes.api import addresses, formats, own_metadata, pod_warnings
 from cluster._kubernetes.api.core.service_validation import TOPOLOGY_HINTS, TOPOLOGY_MODE
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import Object, annotations_of, finalizers_of, generation_of, name_of
@@ -63,6 +63,7 @@ def _all(key: str, obj: Object, subresource: str, old: Object | None) -> Iterato
     if subresource:
         yield from _spellings(obj, _STATUS_ADDRESSES.get(key, ()) if subresource == "status" else ())
         return
+    yield from own_metadata.ignored_in(key, obj)
     if key not in KINDS:
         yield from _finalizers(obj, old)
         return

@@ -14,6 +14,7 @@ import yaml
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries
+from cluster._kubernetes.api import own_metadata
 from cluster._library.notices import notice
 from cluster._library.objects.kinds import BUILT_IN, may_be_custom
 
@@ -114,7 +115,15 @@ def parse_text(text: str, name: str) -> list[Object]:
 def parse(text: str, name: str) -> list[Document]:
     parsed = reader.parse_manifest(text, name)
     warn(parsed.warnings, name)
-    return [_checked(document) for document in unchecked(parsed, name)]
+    documents = [_checked(document) for document in unchecked(parsed, name)]
+    warn([warning for document in documents for warning in _ignored_in(document)], name)
+    return documents
+
+
+def _ignored_in(document: Document) -> Iterator[UsageError]:
+    """The apiserver warns of these too, but only over HTTP, which Capstan's own commands and scenarios do not use."""
+    for text in own_metadata.ignored_in(document.object["kind"], document.object):
+        yield UsageError(text, place=document.place)
 
 
 def warn(warnings: Sequence[UsageError], name: str) -> None:

@@ -18,15 +18,15 @@ from collections.abc import Sequence
 
 from cluster._base.errors import StatusError
 from cluster._base.node_hosts import kubelet_of
-from cluster._kubernetes.api import selectors
+from cluster._kubernetes.api import own_metadata, selectors
 from cluster._kubernetes.api.meta import Object, annotations_of, labels_of, name_of
 from cluster._kubernetes.apiserver.registry.metrics_api import KUBELET_TIMEOUT
 from cluster._kubernetes.apiserver.storage.watch_cache import Selection, WatchCache
 from cluster._world.host import Clock
 from cluster._world.rpc import Request, Rpc
 
-PREFIX = "metrics.capstan.dev/"
-EXTERNAL = f"{PREFIX}external"
+PREFIX = own_metadata.METRICS
+EXTERNAL = own_metadata.EXTERNAL_METRICS
 
 
 class CustomMetricsApi:

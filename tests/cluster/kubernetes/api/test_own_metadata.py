@@ -1,0 +1,52 @@
+"""An annotation or a label of capstan.dev that would be ignored gives a warning that says what is known."""
+
+import json
+
+import pytest
+
+from cluster._kubernetes.api.own_metadata import SCHEDULERS
+from cluster._kubernetes.api.warnings import warnings_about
+from cluster._library.objects import manifests
+
+
+def thing(kind, field, key, value):
+    metadata = {"name": "a", field: {key: value}}
+    return {"apiVersion": "v1", "kind": kind, "metadata": metadata, "spec": {"type": "ClusterIP"}}
+
+
+@pytest.mark.parametrize(
+    ("kind", "field", "key", "value", "said"),
+    [
+        ("Service", "annotations", "capstan.dev/scheduler", "mh", "random, round-robin, rr, wrr, lc, wlc, sed, nq, sh"),
+        ("Service", "annotations", "capstan.dev/schedular", "rr", "known are the annotations capstan.dev/scheduler"),
+        ("Service", "labels", "capstan.dev/scheduler", "rr", "known are the annotations capstan.dev/scheduler"),
+        ("Pod", "annotations", "capstan.dev/scheduler", "rr", "only on a Service"),
+        ("Pod", "annotations", "capstan.dev/simulated-load", "cpu=1,memory=lots", "'memory=lots' is ignored"),
+        ("Service", "annotations", "metrics.capstan.dev/queue", "long", "a quantity"),
+        ("ConfigMap", "labels", "metrics.capstan.dev/external", "yes", "true and false"),
+        ("ConfigMap", "annotations", "metrics.capstan.dev/external", "true", "has to be a label"),
+    ],
+)
+def test_what_is_ignored_is_named_when_it_is_created_changed_or_read(kind, field, key, value, said, capsys):
+    obj = thing(kind, field, key, value)
+    [warning] = warnings_about(kind, obj)
+    assert warning.startswith(f"metadata.{field}[{key}]: ")
+    assert said in warning
+    assert warnings_about(kind, obj, "", thing(kind, field, "other", "")) == [warning]
+    manifests.parse(json.dumps(obj), "a.json")
+    assert warning in capsys.readouterr().err
+
+
+def test_what_has_an_effect_gives_no_warning():
+    good = [thing("Service", "annotations", "capstan.dev/scheduler", name) for name in SCHEDULERS]
+    good.append(thing("Pod", "annotations", "capstan.dev/simulated-load", "cpu=300m, requests=12"))
+    good.append(thing("Service", "annotations", "metrics.capstan.dev/queue", "12"))
+    good.append(thing("Service", "annotations", "capstan.dev/gateway", "default/a"))
+    good.append(thing("ConfigMap", "labels", "metrics.capstan.dev/external", "true"))
+    assert [text for obj in good for text in warnings_about(obj["kind"], obj)] == []
+
+
+def test_a_template_counts_as_a_pod():
+    template = thing("Pod", "annotations", "capstan.dev/simulated-load", "cpu")
+    [warning] = warnings_about("Deployment", {"metadata": {"name": "a"}, "spec": {"template": template}})
+    assert warning.startswith("spec.template.metadata.annotations[capstan.dev/simulated-load]: ")
