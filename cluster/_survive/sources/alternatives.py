@@ -30,6 +30,8 @@ class Alternative:
     apps: Sequence[str] = ()
     files: Collection[Path] = ()
     services: Collection[str] = ()
+    unread: Collection[Path] = ()
+    """The paths that its command leaves out, because they cannot be read and are not its own."""
 
 
 class Undecided(Exception):
@@ -40,22 +42,34 @@ class Undecided(Exception):
         self.folder = folder
 
 
-def check(top: Path, claims: Claims, *, needs_top: bool = False) -> None:
-    """Raises Undecided if there are rivals. With `needs_top`, no command names a path below `top` in its place."""
+def check(
+    top: Path, claims: Claims, *, needs_top: bool = False, unread: Collection[Path] = (), extras: Collection[Path] = ()
+) -> None:
+    """Raises Undecided if there are rivals. With `needs_top`, no command names a path below `top` in its place.
+
+    An `unread` path has no rivals, since its objects are not known. It would thus be in every alternative, and make
+    every command fail. The `extras` are overlays without workloads, which are no part of the overlay beside them."""
     found = list(_split(claims, []))
     if len(found) < 2:
         return
     holders = by_key((path, homes) for homes, kept in found for path in kept)
     alternatives = []
     for homes, kept in found:
-        others = [path for path in claims if path not in kept]
-        own = distinct(_widest(path, top, others) for path in kept)
+        shared = [path for path in kept if len(holders[path]) > 1]
+        failing = [path for path in shared if path in unread] if len(shared) < len(kept) else []
+        tried = [path for path in kept if path not in failing]
+        beside = [path for path in shared if path in extras and path.parent == homes[0].parent]
+        if homes == [path for path in tried if path not in beside]:
+            tried = homes
+        others = [path for path in claims if path not in tried]
+        own = distinct(_widest(path, top, others) for path in tried)
         named = own[0] if len(own) == 1 and not needs_top else None
-        excluded = [] if named else distinct(_widest(path, top, kept) for path in others)
+        excluded = [] if named else distinct(_widest(path, top, tried) for path in others)
         options = [f"--exclude={as_argument(path)}" for path in excluded]
         files = [path for path in kept if len(holders[path]) == 1]
         title = listed([str(home) for home in homes])
-        alternatives.append(Alternative(title, frozenset(map(str, kept)), named, options, files=files))
+        members = frozenset(map(str, kept))
+        alternatives.append(Alternative(title, members, named, options, files=files, unread=failing))
     raise Undecided(alternatives, top)
 
 

@@ -118,7 +118,9 @@ class Choice:
         claims = claims_of(self._pieces, self._top)
         for path in unknown:
             claims[path] = dict[Hashable, object](environments_of(path, self._top))
-        alternatives.check(self._top, claims, needs_top=self._is_rest)
+        unread = {failure.path for failure in self._failures}
+        extras = {piece.path for piece in self._pieces if piece.is_extra}
+        alternatives.check(self._top, claims, needs_top=self._is_rest, unread=unread, extras=extras)
 
     def _count(self, turn: dict[Path, Installation]) -> None:
         paths = [path for path, installation in turn.items() if installation.form is not Form.PLAIN]

@@ -32,6 +32,12 @@ class Piece:
     def objects(self) -> list[Object]:
         return [manifest.object for manifest in self.reading.manifests]
 
+    @property
+    def is_extra(self) -> bool:
+        """Whether it is a kustomize folder without anything that decides how an application survives."""
+        is_decisive = any(obj["kind"] in DECISIVE_KINDS for obj in self.objects)
+        return self.installation.kustomization is not None and not self.programs and not is_decisive
+
     @cached_property
     def programs(self) -> list[Program]:
         release = self.helm.release if self.helm else ""
@@ -92,4 +98,6 @@ def _install_the_same(rendered: Sequence[Piece], other: Sequence[Piece]) -> bool
     if all(obj in rendered[0].objects for obj in workloads):
         return False  # a copy counts once
     ours, theirs = ([program for piece in side for program in piece.programs] for side in (rendered, other))
+    if is_same is variants.is_named_alike and variants.have_the_same_roles(ours, theirs):
+        return True
     return variants.are_most_alike(ours, theirs, is_same) or variants.are_most_alike(theirs, ours, is_same)

@@ -165,6 +165,8 @@ class Sources:
             self.output.secrets.add_names(filter(os.path.exists, [*paths, *each.members]))
             options = [*each.options, *(f"--app={app}" for app in each.apps or self.apps)]
             lines.append(f"  {each.title}: `{_command_for(self, paths, options)}`")
+        if unread := distinct(str(path) for each in alternatives for path in each.unread):
+            lines.append(f"These commands leave out what cannot be read: {listed(unread)}. Name one to see why.")
         return UsageError("\n".join(lines), place=str(folder or ", ".join(self.paths)))
 
     def _learn_secrets(self, *, is_refused: bool) -> None:

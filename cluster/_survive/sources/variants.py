@@ -65,6 +65,14 @@ def is_named_alike(one: Program, other: Program) -> bool:
     return f"-{longer}".endswith(f"-{shorter}") and not one.images.isdisjoint(other.images)
 
 
+def have_the_same_roles(programs: Sequence[Program], others: Sequence[Program]) -> bool:
+    """Compares installations whose workloads differ in the prefix of their names, as `nfd-master` and `nfd-worker` do
+    from `node-feature-discovery-master` and `node-feature-discovery-worker`. One such pair may be a coincidence."""
+    ours, theirs = ({(each.name.rpartition("-")[2], each.images) for each in side} for side in (programs, others))
+    common = len(ours & theirs)
+    return common > 1 and 2 * common > max(len(ours), len(theirs))
+
+
 def are_most_alike(
     programs: Sequence[Program], others: Sequence[Program], is_same: Callable[[Program, Program], bool]
 ) -> bool:

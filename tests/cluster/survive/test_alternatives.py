@@ -1,6 +1,7 @@
 """`survive` lists the clusters, environments and installations of its input, unless the user has chosen one."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -12,9 +13,10 @@ from cluster._base.errors import UsageError
 from cluster._survive.report.sentences import report_of
 from cluster._survive.sources import choice
 from cluster._survive.sources.gitops import following
+from cluster._survive.sources.reading import Sources
 from tests.cluster.survive.applications import CAREFUL, budget, deployment, service
 from tests.cluster.survive.test_gitops import application, deployed, sync, workload
-from tests.cluster.survive.test_sources import chart, kustomization, offered, thing, write
+from tests.cluster.survive.test_sources import chart, kustomization, offered, refusal, thing, write
 
 pytestmark = pytest.mark.slow
 RELEASES = Path(__file__).parents[2] / "releases"
@@ -190,3 +192,39 @@ def test_a_baseline_that_has_mixed_two_regions_has_made_no_choice(survive):
     write("k8s/west/web.yaml", deployment(replicas=1))
     with pytest.raises(UsageError, match="there are 2 clusters"):
         survive("k8s", baseline=before)
+
+
+def overlays():
+    write("base/web.yaml", deployment())
+    kustomization("base", "web.yaml")
+    for name, replicas in (("small", 1), ("large", 3)):
+        kustomization(f"overlays/{name}", "../../base", replicas=[{"name": "web", "count": replicas}])
+
+
+def test_the_command_for_an_overlay_names_it_beside_a_template_and_an_extra():
+    overlays()
+    write("overlays/job/app.yaml", deployment("once", replicas="NUM_NODES"))
+    write("overlays/settings/app.yaml", thing("v1", "ConfigMap"))
+    for name in ("job", "settings"):
+        kustomization(f"overlays/{name}", "app.yaml")
+    listing = refusal(".")
+    assert re.findall(r"survive (\S*)`", listing) == ["overlays/large", "overlays/small"]
+    assert "leave out what cannot be read: overlays/job." in listing
+
+
+def test_no_offered_command_fails_on_a_part_that_all_alternatives_share():
+    overlays()
+    write("db/db.yaml", deployment("db"))
+    kustomization("cache", "absent.yaml")
+    commands = re.findall(r"survive (.*)`", refusal("."))
+    assert len(commands) == 2
+    for command in commands:
+        sources = Sources(["."], excluded=re.findall(r"--exclude=(\S+)", command))
+        assert {each.object["metadata"]["name"] for each in sources.read()} == {"web", "db"}
+        assert sources.unread == []
+
+
+def test_a_chart_is_not_mixed_with_manifests_of_the_same_workloads():
+    chart("chart", *(deployment(f"feature-discovery-{role}") for role in ("master", "worker")))
+    write("k8s/all.yaml", *(deployment(f"nfd-{role}") for role in ("master", "worker")))
+    assert list(offered(".")) == ["chart", "k8s"]
