@@ -1,0 +1,64 @@
+"""A fault that ended before its mechanism could act has not tested it."""
+
+import pytest
+
+from cluster._experiments.report.controls import control_lines
+from tests.cluster.experiments.checkers.test_touched import AGENT, WEB, scenario
+from tests.cluster.experiments.controls.playing import play, with_controls
+
+pytestmark = pytest.mark.slow
+NEVER_EVICTED = {"await": "pods app=agent terminating > 0", "expect": "never", "within": "5s"}
+
+
+def cut(seconds, target="worker-1"):
+    return {"isolate": target, "for": seconds, "blocking": True}
+
+
+def too_short(verdict):
+    assert verdict.outcome == "holds", verdict.reason
+    return [gap.facts["mechanism"] for gap in verdict.gaps if gap.key == "fault-too-short"]
+
+
+@pytest.mark.parametrize(
+    ("application", "mechanism", "short", "long"),
+    [(AGENT, "toleration-time", 5, 19), (WEB, "toleration-time", 5, 19), (WEB, "node-grace", 1, 3)],
+)
+def test_a_wait_that_has_only_begun_is_a_gap(application, mechanism, short, long):
+    for seconds, expected in ((short, [mechanism]), (long, [])):
+        given = scenario([application], [cut(seconds)], ["steady-state"], tests=[mechanism])
+        assert too_short(play(given, 0)[1]) == expected
+
+
+def test_a_quorum_has_to_be_missed_for_an_election_timeout():
+    for seconds, expected in ((0.1, ["quorums"]), (3, [])):
+        timeline = [{"partition": "master-0 | master-1 | master-2", "for": seconds, "blocking": True}]
+        given = scenario([WEB], timeline, ["steady-state"], {"masters": 3}, tests=["quorums"])
+        assert too_short(play(given, 0)[1]) == expected
+
+
+@pytest.mark.parametrize("named", [{"tests": ["toleration-time"]}, {}])
+def test_a_control_claims_no_more_than_the_fault_has_shown(named):
+    timeline = [{"isolate": "worker-1", "for": "5s"}, NEVER_EVICTED]
+    verdict = with_controls(scenario([AGENT], timeline, ["daemonset-coverage"], **named))
+    assert too_short(verdict) == ["toleration-time"]
+    assert "tests only that pods are not evicted at once" in control_lines(verdict)[0]
+
+
+@pytest.mark.parametrize(
+    ("fault", "mechanism", "said"),
+    [
+        (cut(5), "pod-creation", "a node was lost for 5 s, and it takes up to 21 s until its pods are evicted"),
+        (cut(0.1, "machine of leader:store"), "elections", "a fault lasted 0.1 s, and it takes up to"),
+        (
+            {"pause": "leader:controller-manager", "for": 0.2, "blocking": True},
+            "lease-takeover",
+            "to replace a silent leader",
+        ),
+    ],
+)
+def test_a_mechanism_without_work_names_its_timer(fault, mechanism, said):
+    _, verdict = play(scenario([WEB], [fault], ["steady-state"], {"masters": 3}, tests=[mechanism]), 0)
+    assert (verdict.outcome, verdict.missing) == ("unknown", "work")
+    assert said in verdict.reason
+    if mechanism == "pod-creation":
+        assert "node-grace, toleration-time" in verdict.reason.partition("that had work: ")[2]
