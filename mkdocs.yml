@@ -75,6 +75,7 @@ nav:
           - reference/survive.md
           - reference/survive-inputs.md
           - reference/survive-causes.md
+          - reference/survive-daemonsets.md
           - reference/survive-gate.md
           - reference/python.md
           - reference/ui.md

@@ -15,7 +15,7 @@ from cluster._experiments.scenario.guesses import guess_notes
 from cluster._experiments.scenario.model import Scenario
 from cluster._survive.command.request import survive
 from cluster._survive.report.result import Survival
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 ALL, NONE = "all", "none"
 FOLDER = "survive"
@@ -56,8 +56,8 @@ class Opening:
 def parse_faults(given: str) -> list[str]:
     """Returns the faults that --survive names, or none for all. Raises UsageError for an unknown one."""
     names = [] if given in ("", ALL) else [name.strip() for name in given.split(",")]
-    if unknown := [name for name in names if name not in FAULTS]:
-        remedy = f"{ALL}, {NONE}, or some of {','.join(FAULTS)}"
+    if unknown := [name for name in names if name not in ALL_FAULTS]:
+        remedy = f"{ALL}, {NONE}, or some of {','.join(ALL_FAULTS)}"
         raise UsageError(f"there is no fault {unknown[0]!r}", place="--survive", remedy=remedy)
     return names
 

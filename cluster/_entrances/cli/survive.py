@@ -22,8 +22,8 @@ from cluster._survive.report.harm_text import step_text
 from cluster._survive.report.result import Survival
 from cluster._survive.report.sentences import report_of
 from cluster._survive.sources.own_files import JUNIT
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 from cluster._survive.trials.executor import Step
-from cluster._survive.trials.faults import FAULTS
 
 
 @click.command("survive")
@@ -56,7 +56,7 @@ from cluster._survive.trials.faults import FAULTS
     type=click.Choice(FAIL_ON),
     help="What gives the status 1: an outage, or any flaw too.  [default: down, but flaw with --baseline]",
 )
-@click.option("--faults", default="", help=f"Try only these, with commas: {', '.join(FAULTS)}.")
+@click.option("--faults", default="", help=f"Try only these, with commas: {', '.join(ALL_FAULTS)}.")
 @click.option(
     "-n", "--namespace", default="", help="Namespace of objects without one; with --cluster, the only one to try."
 )
@@ -96,8 +96,8 @@ def survive_command(paths: tuple[str, ...], folder: str | None, output: str, det
     Each harm gets its cause, a scenario that repeats it, and where that is safe a patch that has been tried
     (docs/reference/survive.md). The patches also come as one diff. Your files are not changed.
 
-    Exit status: 0 no Service was down, 1 one was, 2 unknown. With a baseline or accepted risks, only what is new or
-    worse counts (docs/reference/survive-gate.md)."""
+    Exit status: 0 no Service or DaemonSet was down, 1 one was, 2 unknown. With a baseline or accepted risks, only
+    what is new or worse counts (docs/reference/survive-gate.md)."""
     if flags.pop("schema"):
         print(out.to_json(schema()))
         return 0

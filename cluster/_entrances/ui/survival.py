@@ -20,6 +20,7 @@ _TAGS = {
     "unexplained": "no known cause",
     "inherent": "no flaw of the manifests",
 }
+_NOT_CONCERNED = {"outcome": "not tried", "text": "-"}
 
 
 def fault_choices() -> list[dict[str, str]]:
@@ -32,13 +33,19 @@ def read_answer(folder: Path) -> dict[str, Any]:
     data = dict(json.loads((folder / JSON).read_bytes()))
     check_format("the answer", data.get(FIELD), FORMAT, str(folder / JSON))
     services = list(map(str, data["services"]))
-    rows = [
+    rows: list[dict[str, Any]] = [
         {"title": str(row["title"]), "cells": [_cell(row["services"][name]) for name in services]}
         for row in data["table"]
     ]
     asked = [f"{name} was asked by {data['services'][name]}." for name in services]
+    daemons = list(map(str, data.get("daemonSets", ())))
+    for row in rows:
+        row["cells"] = [*row["cells"], *[_NOT_CONCERNED] * len(daemons)]
+    for row in data.get("nodeTable", ()):
+        cells = [_NOT_CONCERNED] * len(services) + [_cell(row["daemonSets"][name]) for name in daemons]
+        rows.append({"title": str(row["title"]), "cells": cells})
     answer = {
-        "services": services,
+        "services": [*services, *daemons],
         "rows": rows,
         "findings": [_finding(each, folder) for each in sorted(data["findings"], key=_place_in_list)],
         "remarks": [*asked, *map(str, data["remarks"])],

@@ -74,6 +74,12 @@ def priority_of(application: Application, daemon: Workload) -> int:
     return _ASSUMED_PRIORITY if stated is None else int(stated.get("value") or 0)
 
 
+def preempts(application: Application, daemon: Workload) -> bool:
+    """Returns whether its pod can take the room of ordinary pods."""
+    stated = application.find(Ref("PriorityClass", "", daemon.pod.get("priorityClassName") or "")) or {}
+    return priority_of(application, daemon) > 0 and stated.get("preemptionPolicy") != "Never"
+
+
 def unknown_classes(application: Application) -> list[str]:
     """Returns the priority classes that DaemonSets name, and that neither Kubernetes nor a manifest has."""
     named = {daemon.pod.get("priorityClassName") or "" for daemon in daemon_sets(application)}

@@ -21,7 +21,7 @@ from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.causes.outcomes import Outcome
 from cluster._survive.trials import grounds, scenarios
 from cluster._survive.trials.cells import Incident
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 from cluster._survive.trials.harm import Harm
 
 
@@ -119,13 +119,18 @@ def leads_in(setup: Setup, outcomes: Iterable[Outcome]) -> dict[Cause, Lead]:
                 lead_of(cause, outcome).sightings.append(sighting)
     for lead in leads.values():
         lead.sightings.sort(key=partial(_rank, setup, lead.cause))
-        if lead.mend.patches and lead.cause.workload in setup.vendored:
-            lead.mend = Mend.withheld(lead.mend.advice, "the next release of this controller would undo it")
-        if not lead.sightings and lead.mend.patches:
-            lead.mend = Mend.withheld(lead.mend.advice, "a proof needs a Service that leads to these pods")
-        if lead.mend.patches and _is_accepted(setup, lead):
-            lead.mend = Mend.withheld(lead.mend.advice, "you have accepted this risk")
+        withhold_if_unwanted(setup, lead)
     return leads
+
+
+def withhold_if_unwanted(setup: Setup, lead: Lead) -> None:
+    """Takes away a patch that would not last, that cannot be proved, or that the user has decided against."""
+    if lead.mend.patches and lead.cause.workload in setup.vendored:
+        lead.mend = Mend.withheld(lead.mend.advice, "the next release of this controller would undo it")
+    if not lead.sightings and lead.mend.patches:
+        lead.mend = Mend.withheld(lead.mend.advice, "a proof needs a Service that leads to these pods")
+    if lead.mend.patches and _is_accepted(setup, lead):
+        lead.mend = Mend.withheld(lead.mend.advice, "you have accepted this risk")
 
 
 def exceeds(harm: Harm, accepted: Accepted) -> bool:
@@ -152,8 +157,10 @@ def _incident(setup: Setup, outcome: Outcome, service: Ref) -> Incident:
 
 def _rank(setup: Setup, cause: Cause, sighting: Sighting) -> tuple[Any, ...]:
     """Puts the worst harm to the workload's own clients first."""
-    is_indirect = cause.workload not in setup.application.services[sighting.service].workloads
-    return is_indirect, *severity(sighting.incident)
+    service = setup.application.services[sighting.service]
+    # An agent's metrics have a Service for all nodes, whose harm says nothing of the node that needs the agent.
+    is_aside = cause.workload.kind == "DaemonSet" and service.serves_metrics
+    return cause.workload not in service.workloads, is_aside, *severity(sighting.incident)
 
 
 def severity(incident: Incident) -> tuple[Any, ...]:
@@ -161,4 +168,4 @@ def severity(incident: Incident) -> tuple[Any, ...]:
     grade, is_for_good, loss = incident.harm.weight
     size = 0 if is_for_good else round(math.log(1 + loss, 4))
     # Fractions of a second differ from run to run, so the name decides before they do.
-    return -grade, -is_for_good, -size, list(FAULTS).index(incident.fault), -round(loss), incident.service
+    return -grade, -is_for_good, -size, list(ALL_FAULTS).index(incident.fault), -round(loss), incident.service

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -44,7 +44,7 @@ class Explorer:
         outcomes: list[Outcome] = []
         waiting = dict(aims)
         while batch := self._plan(setup, waiting, suffix):
-            for trial, seen in self._executor.perform(batch):
+            for trial, seen in self.perform(batch):
                 outcomes.append(assess(setup, trial, seen))
                 struck = trial.workloads if seen.problem else scenarios.struck(trial, seen, fully=True)
                 dealt_with = {trial.workloads[0], *struck}
@@ -53,6 +53,15 @@ class Explorer:
         outcomes.sort(key=lambda outcome: (list(FAULTS).index(outcome.trial.fault), outcome.trial.name))
         self.notes |= dict.fromkeys(note for outcome in outcomes for note in outcome.notes)
         return outcomes
+
+    def perform(self, batch: Sequence[Trial]) -> Iterator[tuple[Trial, Observation]]:
+        """Runs the trials. Each is to be reported when it has been judged."""
+        self._planned += len(batch)
+        return self._executor.perform(batch)
+
+    def report(self, trial: Trial, harms: Mapping[str, Harm], problem: str, *, is_proof: bool) -> None:
+        self.runs += 1
+        self._executor.report(Step(self.runs, self._planned, trial.moment, harms, problem, is_proof))
 
     def keep(self, setup: Setup, trial: Trial, harms: Mapping[Ref, Harm], *, awaits_drain: bool) -> str:
         """Keeps the trial as a scenario that is violated for as long as these harms occur. Returns its file's name."""
@@ -89,19 +98,17 @@ class Explorer:
             groups = [[each.ref for each in group] for group in scenarios.groups(setup, fault, workloads, self._first)]
             groups += [[ref] for ref in refs if ref.kind == ADDRESS]
             batch += [scenarios.trial_of(setup, fault, group, suffix) for group in groups]
-        self._planned += len(batch)
         # A quick result comes first, and then the longest runs, so that no worker is left alone with one.
         batch[1:] = sorted(batch[1:], key=lambda trial: trial.fault not in _LONG)
         return batch
 
     def _report(self, setup: Setup, outcome: Outcome, *, is_proof: bool) -> None:
-        self.runs += 1
         services = setup.application.services
         harms = {services[ref].name: harm for ref, harm in outcome.harms.items() if not outcome.problem_of(ref)}
         if outcome.judged.harm is not None and not outcome.problem:
             harms[JUDGE] = outcome.judged.harm
         problem = outcome.problem or ("" if harms else next(iter(outcome.unknown.values()), ""))
-        self._executor.report(Step(self.runs, self._planned, outcome.trial.moment, harms, problem, is_proof))
+        self.report(outcome.trial, harms, problem, is_proof=is_proof)
 
 
 def scenario_file(trial: Trial) -> str:

@@ -22,7 +22,8 @@ from cluster._survive.report.sentences.verdict import WORDS, headline
 from cluster._survive.sources import kustomizations
 from cluster._survive.sources.own_files import ANSWER, JUNIT
 from cluster._survive.trials.answer_folder import AnswerFolder
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 JSON, MARKDOWN, PAGE, SARIF = ANSWER, "summary.md", "survive.html", "survive.sarif"
 _PUBLIC = 0o644
@@ -33,7 +34,8 @@ class Survival(result.Survival):
     """The answer to "does my application survive?". It is true only if the command's exit status would be 0.
 
     `table` has a cell for each fault and Service, `findings` the cause of each harm, and `flaws` the causes that a
-    manifest can mend. The files that the findings name are in `folder`."""
+    manifest can mend. `nodes.table` has the cells of the DaemonSets. The files that the findings name are in
+    `folder`."""
 
     __slots__ = ()
 
@@ -46,14 +48,16 @@ class Survival(result.Survival):
 
     def _repr_html_(self) -> str:
         report, rows, findings = report_of(self), [], []
-        for fault, row in self.table.items():
-            cells = [(_COLOURS[colour_of(cell)], marked_text(cell)) for cell in row.values()]
-            rows.append((FAULTS[fault].title, cells))
+        names = [*self.services, *self.nodes.daemon_sets]
+        for fault in dict(self.rows):
+            row = {**self.table.get(fault, {}), **self.nodes.table.get(fault, {})}
+            cells = [row.get(name, Cell()) for name in names]
+            rows.append((ALL_FAULTS[fault].title, [(_COLOURS[colour_of(cell)], marked_text(cell)) for cell in cells]))
         for group in report.groups:
             kind = {} if group.category == "flaw" else {"Kind": HEADINGS[group.category]}
             number = f"{group.number}. " if group.number else ""
             findings += [(number + entry.finding.sentence, {**kind, **entry.details}) for entry in group.entries]
-        head = _COLOURS[self.outcome], WORDS[self.outcome], report.headline, list(self.services)
+        head = _COLOURS[self.outcome], WORDS[self.outcome], report.headline, names
         remarks = [*report.unread, *report.remarks]
         return templates.for_notebook("survival", *head, rows, findings, remarks, self.folder)
 

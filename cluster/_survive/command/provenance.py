@@ -7,13 +7,15 @@ import json
 from typing import Any
 
 from cluster._experiments.execution.source import version
+from cluster._survive.application.daemons import daemon_sets
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import ALL_PROGRAMS, Options
 from cluster._survive.application.unread import object_name
 from cluster._survive.command.settings import Settings
-from cluster._survive.report.provenance import Provenance
+from cluster._survive.report.provenance import NODE_FAULTS, Provenance
 from cluster._survive.sources.output_filter import OutputFilter, assignments_in
 from cluster._survive.sources.reading import Sources
+from cluster._survive.trials.daemon_faults import DAEMON_FAULTS
 from cluster._survive.trials.faults import FAULTS
 
 _VOLATILE = ("annotations", "caBundle")
@@ -26,6 +28,9 @@ def provenance_of(application: Application, options: Options, sources: Sources, 
     texts = {name: output.secrets.in_text(_text(value)) for name, value in values.items()}
     texts["faults"] = _text([name for name in FAULTS if name in (options.faults or FAULTS)])
     from_file = (*stated.given, "skip") if stated.skipped else tuple(stated.given)
+    if daemon_sets(application):  # an option of its own, which a baseline from before these faults does not have
+        texts[NODE_FAULTS] = _text([name for name in DAEMON_FAULTS if name in (options.faults or DAEMON_FAULTS)])
+        from_file += (NODE_FAULTS,) if "faults" in from_file else ()
     objects = [_stable(each.object) for ref, each in sorted(application.manifests.items()) if ref.kind != "Secret"]
     unread = {part.object for part in application.unread}
     objects += [_stable(each.object) for each in sources.manifests if object_name(each.object) in unread]

@@ -31,7 +31,7 @@ from cluster._survive.application.unread import UNREAD
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.refusals import refuse_all
 from cluster._survive.trials import judging
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 NAME, VERSION = "survive.yaml", "survive"
 FORMAT = 1
@@ -62,7 +62,7 @@ TOP = {
     "set": FieldSpec("command", "values as KEY=VALUE, as --set"),
     "world": FieldSpec("word", "as --world", choices=WORLDS),
     "cluster": FieldSpec("mapping", "your cluster"),
-    "faults": FieldSpec("words", "as --faults", choices=tuple(FAULTS)),
+    "faults": FieldSpec("words", "as --faults", choices=tuple(ALL_FAULTS)),
     "seed": FieldSpec("integer", "as --seed", least=0, most=10**14),
     "within": _limit("as --within"),
     "timeout": _limit("as --timeout"),

@@ -15,6 +15,7 @@ from cluster._survive.causes.exploration import Explorer
 from cluster._survive.causes.first_run import FirstRun, first_run
 from cluster._survive.causes.kinds import unasked_suspects
 from cluster._survive.causes.outcomes import Outcome
+from cluster._survive.command.daemon_study import DaemonStudy
 from cluster._survive.patches import mending
 from cluster._survive.patches.proofs import Prover
 from cluster._survive.report import coverage, entrances, findings, ranking, table
@@ -25,6 +26,7 @@ from cluster._survive.report.result import Finding, Survival
 from cluster._survive.report.safeguards import safeguards_of
 from cluster._survive.trials import grounds, neighbours
 from cluster._survive.trials.cells import Incident
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 from cluster._survive.trials.executor import Executor
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.observation import JUDGE
@@ -33,11 +35,11 @@ from cluster._survive.trials.observation import JUDGE
 def check(application: Application, options: Options, baseline: Baseline | None = None) -> None:
     """Raises UsageError for options or a baseline that do not fit the application."""
     for name in options.faults:
-        if name not in FAULTS:
-            raise UsageError(f"there is no fault {name!r}", place="--faults", remedy=f"some of {','.join(FAULTS)}")
+        if name not in ALL_FAULTS:
+            raise UsageError(f"there is no fault {name!r}", place="--faults", remedy=f"some of {','.join(ALL_FAULTS)}")
     options.check_names(application)
     if baseline is not None:
-        baseline.check_fits(application, options.world, options.faults or FAULTS)
+        baseline.check_fits(application, options.world, options.faults or ALL_FAULTS)
 
 
 def study(
@@ -64,15 +66,19 @@ def study(
     _keep_scenarios(explorer, setup, outcomes)
     leads = leads_in(setup, outcomes)
     rows = {name: table.row_of(setup, name, outcomes, leads) for name in wanted}
+    of_nodes = DaemonStudy(first, explorer, executor)
 
     prover = Prover(setup, explorer, executor, leads, outcomes, wanted)
     prover.prove()
+    of_nodes.prove(leads.values())
     of_judge = _findings_of_judge(explorer, setup, outcomes, prover)
-    found = findings.findings_of(first, leads.values(), prover, executor, of_judge)
-    diff, values = mending.mend(first.reading.application, leads.values(), prover, editor, executor)
+    of_daemons = (findings.of_lead(of_nodes.as_first(first), lead, executor) for lead in of_nodes.prover.leads.values())
+    found = findings.findings_of(first, leads.values(), executor, (*of_judge, *of_daemons))
+    diff, values = mending.mend(first.reading.application, (prover, of_nodes.prover), editor, executor)
     found = tuple(findings.at_chart_value(finding, values.get(finding.id)) for finding in found)
 
-    untried, workloads = coverage.untried_faults(rows, obstacles), coverage.workloads_of(first)
+    untried = coverage.untried_faults(rows, obstacles)
+    workloads = coverage.workloads_of(first, of_nodes.struck, has_rows=len(untried) < len(rows))
     roles = entrances.roles_of(setup)
     found = ranking.ranked(found, roles)
     limits = _stated_limits(setup)
@@ -84,8 +90,8 @@ def study(
         {name: table.with_mends(setup, name, row, prover) for name, row in rows.items() if name not in untried},
         found,
         untried,
-        (*first.notes, *explorer.notes, *coverage.notes_on(setup)),
-        "" if setup.is_real else coverage.ASSUMED,
+        (*first.notes, *explorer.notes, *of_nodes.notes(), *coverage.notes_on(setup)),
+        coverage.assumed_of_programs(setup),
         explorer.runs,
         on=options.on,
         pod_network=options.pod_network,
@@ -98,6 +104,7 @@ def study(
         provenance=provenance or Provenance(),
         safeguards=safeguards_of(setup),
         unread=tuple(sorted(application.unread, key=lambda part: part.standing != "new")),
+        nodes=of_nodes.nodes(),
     )
     made = {key: assumption for key, assumption in grounds.assumptions(setup).items() if key in survival.assumes}
     return replace(survival, assumptions=made, gate=gate_for(survival, options, baseline))
@@ -143,7 +150,11 @@ def _obstacle(first: FirstRun, name: str) -> str:
         return "the cluster has one worker"
     if fault.strikes_nodes and setup.is_running and (why := neighbours.irreplaceable_pod(first.seen)):
         return why
-    return "" if _fitting(setup, name) else fault.unfit
+    if _fitting(setup, name):
+        return ""
+    if name == "upgrade" and any(workload.ref.kind == "DaemonSet" for workload in setup.workloads):
+        return "a drain leaves the pods of a DaemonSet where they are, and no other Service has several"
+    return fault.unfit
 
 
 def _keep_scenarios(explorer: Explorer, setup: Setup, outcomes: Sequence[Outcome]) -> None:

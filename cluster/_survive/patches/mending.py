@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol
 
@@ -11,7 +11,7 @@ from cluster._base.printable import printable
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import Application, Ref
 from cluster._survive.causes.evidence import Lead
-from cluster._survive.patches.proofs import Prover
+from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.trials.executor import Executor
 
 DIFF = "mend.diff"
@@ -52,6 +52,17 @@ class Editor(Protocol):
         """Changes copies of the user's files, and renders those."""
 
 
+class DiffProver(Protocol):
+    """Has found some `leads`, and can prove those of them again on the application that a diff gives."""
+
+    @property
+    def leads(self) -> Mapping[Cause, Lead]: ...
+
+    def prove_diff(
+        self, rendered: Application, changed: Collection[Ref], leads: Sequence[Lead], name: str
+    ) -> dict[Cause, str]: ...
+
+
 @dataclass(frozen=True, slots=True)
 class Diff:
     """The `file` has the patches of the findings `included`, for the files below `root`. It is empty if there are none.
@@ -67,11 +78,12 @@ class Diff:
 
 
 def mend(
-    application: Application, found: Iterable[Lead], prover: Prover, editor: Editor | None, executor: Executor
+    application: Application, provers: Sequence[DiffProver], editor: Editor | None, executor: Executor
 ) -> tuple[Diff | None, Mapping[str, Value]]:
     """Keeps the diff, and returns it with the `values` of its draft.
 
     `application` includes the workloads that did not start."""
+    found = (lead for prover in provers for lead in prover.leads.values())
     leads = {lead.identity.short: lead for lead in found if lead.mend.patches}
     if editor is None or not leads:
         return None, {}
@@ -85,7 +97,10 @@ def mend(
         if not included:
             return Diff("", "", (), left_out), {}
         changed = differing(draft.application, proved)
-        failures = prover.prove_diff(draft.application, changed, list(included.values()), f"diff-{number}")
+        failures: dict[Cause, str] = {}
+        for prover in provers:
+            if own := [lead for lead in included.values() if lead.cause in prover.leads]:
+                failures |= prover.prove_diff(draft.application, changed, own, f"diff-{number}")
         if not failures:
             executor.keep(DIFF, _preamble(included) + draft.diff)
             return Diff(DIFF, draft.root, tuple(included), left_out, bool(changed)), draft.values

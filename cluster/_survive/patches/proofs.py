@@ -55,6 +55,10 @@ class Prover:
         for outcome in outcomes:
             self._stalled.update((FAULTS[outcome.trial.fault].progress, ref) for ref in outcome.blockers)
 
+    @property
+    def leads(self) -> Mapping[Cause, Lead]:
+        return self._leads
+
     def prove(self) -> None:
         fresh = self._patched()
         for number in range(1, _MOST_ROUNDS + 1):
@@ -146,19 +150,17 @@ class Prover:
                     down.add(service)
         return [service for service in self._setup.questions if service in down]
 
-    def patch_file(self, lead: Lead) -> str:
-        application, workload = self._setup.application, lead.cause.workload
-        name = f"{application.distinct_name_of(workload)}-{lead.cause.kind}"
-        is_patch = any(Ref.of(patch) in application.manifests for patch in lead.mend.patches)
-        return f"{name}.patch.yaml" if is_patch else f"{name}.yaml"
-
     def _patched(self) -> list[Lead]:
         return [lead for lead in self._leads.values() if lead.mend.patches]
 
     def _files_for(self, service: Ref, but: Lead | None = None) -> tuple[str, ...]:
         """Returns the patches of all workloads on which a Service depends."""
         others = (lead for lead in self._patched() if lead is not but)
-        return tuple(self.patch_file(lead) for lead in others if lead.cause.workload in self._setup.needs[service])
+        return tuple(
+            patch_file(self._setup.application, lead)
+            for lead in others
+            if lead.cause.workload in self._setup.needs[service]
+        )
 
     def _staged(self, application: Application, file: str = OBJECTS) -> Setup:
         setup = self._setup
@@ -295,6 +297,12 @@ class Prover:
         file = self._explorer.keep(mended, trial, harms, awaits_drain=bool(outcome.blockers))
         behind = self._files_for(sighting.service)
         return Sighting(sighting.service, replace(sighting.incident, scenario=file, behind=behind))
+
+
+def patch_file(application: Application, lead: Lead) -> str:
+    name = f"{application.distinct_name_of(lead.cause.workload)}-{lead.cause.kind}"
+    is_patch = any(Ref.of(patch) in application.manifests for patch in lead.mend.patches)
+    return f"{name}.patch.yaml" if is_patch else f"{name}.yaml"
 
 
 def _fitting(mended: Setup, wanted: Collection[tuple[str, Ref]]) -> Aims:

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
+from cluster._survive.application.daemons import DAEMON_SET
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import names_of
 from cluster._survive.phrases import listed
@@ -57,18 +58,36 @@ class Baseline:
     workloads: Collection[str]
     """The names of all that it was given, whether they were tried or not."""
     lacked: Lacked = field(default_factory=Lacked)
+    daemon_sets: Mapping[str, str] = field(default_factory=dict)
+    """The titles of the DaemonSets that it judged by their nodes, by those with the namespace."""
+    unjudged: Collection[str] = ()
+    """The titles of those that it had, if it comes from a release that judged none."""
+    node_faults: frozenset[str] = frozenset()
 
     def check_fits(self, application: Application, world: str, faults: Collection[str]) -> None:
         """Raises UsageError unless it can be compared with an answer for this application."""
-        if not any(name in self.names for ref in application.services for name in names_of(ref)):
-            text = f"it is the answer for another application, with the Services {listed(self.services)}"
+        if not self._is_about(application):
+            parts = (
+                f"Services {listed(self.services)}" if self.services else f"workloads {listed(sorted(self.workloads))}"
+            )
+            text = f"it is the answer for another application, with the {parts}"
             raise UsageError(text, place=self.place, remedy="name an earlier answer for this one")
         if world != self.world:
             text = f"it was made with --world {self.world}, and this answer would be made with --world {world}"
             raise UsageError(text, place=self.place, remedy=f"give --world {self.world}, or {_AGAIN}")
-        if missing := [name for name in faults if name not in self.faults]:
+        missing = [name for name in faults if name in FAULTS and name not in self.faults]
+        if self.daemon_sets:
+            missing += [name for name in faults if name not in FAULTS and name not in self.node_faults]
+        if missing:
             text = f"it knows nothing of the fault {listed(missing)}"
             raise UsageError(text, place=self.place, remedy=f"leave that out with --faults, or {_AGAIN}")
+
+    def _is_about(self, application: Application) -> bool:
+        if any(name in self.names for ref in application.services for name in names_of(ref)):
+            return True
+        # A DaemonSet is judged without a Service, and an answer without any is known only by its workloads.
+        refs = (ref for ref, _ in application.templates() if not self.names or ref.kind == DAEMON_SET)
+        return any(name in self.workloads for ref in refs for name in names_of(ref))
 
     @property
     def services(self) -> list[str]:
@@ -79,7 +98,7 @@ def read(data: Any, place: str) -> Baseline:
     """Takes what a `survive.json` holds. Raises UsageError if it is something else, or of a newer format."""
     try:
         check_format("the answer", data[FIELD], FORMAT, place)
-        return replace(_baseline(data, place), lacked=Lacked.of(data))
+        return _with_daemon_sets(replace(_baseline(data, place), lacked=Lacked.of(data)), data)
     except UsageError as error:
         raise UsageError(error.args[0], place=place, remedy=error.remedy) from None  # its status 1 would mean "down"
     except (LookupError, TypeError, ValueError, AttributeError):
@@ -100,6 +119,18 @@ def _baseline(data: Mapping[str, Any], place: str) -> Baseline:
     workloads = {title.rpartition(" ")[2] for title in data.get("workloads", ())}
     world = str(data["world"])
     return Baseline(place, world, faults, names, harms, findings, _reach(data), provenance, safeguards, workloads)
+
+
+def _with_daemon_sets(baseline: Baseline, data: Mapping[str, Any]) -> Baseline:
+    if "daemonSets" not in data:
+        titles = [title for title in data.get("workloads", ()) if title.startswith(f"{DAEMON_SET} ")]
+        return replace(baseline, unjudged=titles)
+    harms = dict(baseline.harms)
+    for row in data["nodeTable"]:
+        harms |= {(row["fault"], name): _harm(cell) for name, cell in row["daemonSets"].items() if "failed" in cell}
+    faults = frozenset([*(row["fault"] for row in data["nodeTable"]), *data["untriedOnNodes"]])
+    titles_by_full = {str(full): title for title, full in data["daemonSets"].items()}
+    return replace(baseline, harms=harms, daemon_sets=titles_by_full, node_faults=faults)
 
 
 def _provenance(data: Mapping[str, Any], faults: Collection[str]) -> Provenance:
@@ -127,7 +158,8 @@ def _reach(data: Mapping[str, Any]) -> dict[str, Collection[str]] | None:
 def _harm(cell: Mapping[str, Any]) -> Harm:
     figures = float(cell["share"]), float(cell["seconds"]), float(cell["silence"])
     ends = bool(cell["recovered"]), str(cell["blocks"])
-    return Harm(cell["outcome"], int(cell["failed"]), *figures, *ends, exit_status=cell.get("exitStatus"))
+    harm = Harm(cell["outcome"], int(cell["failed"]), *figures, *ends, exit_status=cell.get("exitStatus"))
+    return replace(harm, nodes=int(cell.get("nodes", 0)), of_nodes=int(cell.get("ofNodes", 0)))
 
 
 def _earlier(finding: Mapping[str, Any]) -> Earlier:

@@ -25,6 +25,8 @@ def is_worse(now: Harm, before: Harm) -> bool:
     """Returns whether a harm has grown by more than two runs of one application differ."""
     if now.blocks and not before.blocks:
         return True
+    if now.of_nodes:  # the seconds of a start, and the first nodes of a rollout, are no regression
+        return now.outcome == "down" and before.outcome != "down"
     if not before.recovered:
         return False
     if not now.recovered:
@@ -53,9 +55,13 @@ class Comparison:
         self._gone = [old for old in earlier if not any(_is_same(old, finding) for finding in survival.findings)]
         asked = set(map(self.earlier_name, survival.services))
         self.unasked = tuple(name for name in baseline.services if name not in asked)
+        daemons = (title for title in survival.nodes.daemon_sets if survival.nodes.table)
+        self.unjudged = tuple(title for title in daemons if title in baseline.unjudged)
         self.mismatch = mismatch_of(baseline.provenance, survival.provenance, has_fewer_services=bool(self.unasked))
 
     def earlier_name(self, service: str) -> str:
+        if full_title := self._survival.nodes.daemon_sets.get(service):
+            return self._baseline.daemon_sets.get(full_title, service)
         names, role = self._baseline.names, self._survival.roles.get(service)
         return names.get(role.full_name if role else service) or names.get(service, "")
 
@@ -79,7 +85,7 @@ class Comparison:
     def _has_grown(self, finding: Finding, incident: Incident) -> bool:
         if (before := self.before(incident)) is not None:
             return is_worse(incident.harm, before)
-        if self._is_another_front(incident.service, finding):
+        if incident.service in self.unjudged or self._is_another_front(incident.service, finding):
             return False
         if self._has_improved(finding):  # some faults are tried only with a second replica
             return bool(incident.harm.blocks) and not self.has_id_of(finding)
@@ -123,7 +129,7 @@ class Comparison:
         return now.recovered or before.blocks == "drain"
 
     def better_cells(self) -> Iterator[Change]:
-        for fault, row in self._survival.table.items():
+        for fault, row in self._survival.rows:
             for service, cell in row.items():
                 before = self._baseline.harms.get((fault, self.earlier_name(service)))
                 if before is None or cell.harm is None or cell.problem or is_worse(cell.harm, before):
@@ -210,6 +216,12 @@ class Comparison:
         """A finding is not mended just because its fault was left out, or its Service is not asked any more."""
         if not old.cells:
             return old.cause != ServiceIsGone.key
+        if any(name in self._baseline.daemon_sets.values() for name in old.harmed):
+            rows = self._survival.nodes.table.items()
+            cells = {
+                (fault, self.earlier_name(name)) for fault, row in rows for name in row if row[name].harm is not None
+            }
+            return old.cells <= cells
         tried = (*self._survival.table, *self._survival.untried)
         return any(fault in tried and service not in self.unasked for fault, service in old.cells)
 

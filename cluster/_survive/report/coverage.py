@@ -1,6 +1,6 @@
 """Says what the trials have covered, and why a fault or a workload was left out."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from cluster._survive.application.custom_kinds import is_operated
 from cluster._survive.application.model import BATCH_KINDS, Ref
@@ -14,7 +14,16 @@ ASSUMED = (
     "The simulator runs no programs, so a cell shows only what happened to that Service's own pods. Each Service got "
     "requests, even if yours gets none. Init containers and hooks took no time, unless they sleep."
 )
+_ASSUMED_WITHOUT_SERVICES = (
+    "The simulator runs no programs, so it shows where pods run, and not whether they do their work."
+)
 NO_SERVICE = "there is no Service to ask"
+
+
+def assumed_of_programs(setup: Setup) -> str:
+    if setup.is_real:
+        return ""
+    return ASSUMED if setup.questions else _ASSUMED_WITHOUT_SERVICES
 
 
 def ways_of_asking(setup: Setup) -> dict[str, str]:
@@ -34,13 +43,17 @@ def untried_faults(table: Mapping[str, Mapping[str, Cell]], obstacles: Mapping[s
     return untried
 
 
-def workloads_of(first: FirstRun) -> dict[str, str]:
-    """Returns every object that makes pods, each with why no fault was aimed at it, or with ""."""
+def workloads_of(first: FirstRun, daemons: Collection[Ref] = (), *, has_rows: bool = True) -> dict[str, str]:
+    """Returns every object that makes pods, each with why no fault was aimed at it, or with "".
+
+    The `daemons` were judged by their nodes. Unless the table `has_rows`, no fault was judged by requests."""
     application, tried = first.reading.application, {workload.ref for workload in first.setup.workloads}
     accounts = {}
     for ref, _ in application.templates():
-        if ref in tried:
+        if ref in daemons:
             why = ""
+        elif ref in tried:
+            why = "no fault that was tried is for it" if daemons and not has_rows else ""
         elif ref in first.reading.unstarted:
             why = "it did not start"
         elif ref in application.workloads:

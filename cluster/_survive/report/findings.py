@@ -15,7 +15,7 @@ from cluster._survive.causes.first_run import FirstRun
 from cluster._survive.causes.kinds import CAUSES, mistakes_in
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.patches.mending import Value
-from cluster._survive.patches.proofs import Prover
+from cluster._survive.patches.proofs import patch_file
 from cluster._survive.phrases import distinct, grouped, listed
 from cluster._survive.report.result import Finding
 from cluster._survive.trials import grounds
@@ -26,11 +26,11 @@ from cluster._survive.trials.judging import FAILED, log_of
 
 
 def findings_of(
-    first: FirstRun, leads: Iterable[Lead], prover: Prover, executor: Executor, others: Iterable[Finding]
+    first: FirstRun, leads: Iterable[Lead], executor: Executor, others: Iterable[Finding]
 ) -> tuple[Finding, ...]:
     """Returns the findings and the `others`, and keeps their patches."""
     by_sentence: dict[str, Finding] = {}
-    for finding in (*_of_manifests(first), *(_of_lead(first, lead, prover, executor) for lead in leads), *others):
+    for finding in (*_of_manifests(first), *(of_lead(first, lead, executor) for lead in leads), *others):
         if same := by_sentence.get(finding.sentence):  # what no manifest can prevent is said once
             finding = replace(same, incidents=tuple(sorted({*same.incidents, *finding.incidents}, key=severity)))
         by_sentence[finding.sentence] = finding
@@ -60,7 +60,7 @@ def _of_manifests(first: FirstRun) -> Iterator[Finding]:
         yield replace(finding, is_fatal=mistake.is_fatal, event=mistake.event)
 
 
-def _of_lead(first: FirstRun, lead: Lead, prover: Prover, executor: Executor) -> Finding:
+def of_lead(first: FirstRun, lead: Lead, executor: Executor) -> Finding:
     setup, mend = first.setup, lead.mend
     of_its_workload = grounds.assumed_of(setup, setup.application.workloads[lead.cause.workload])
     account = replace(lead.account, assumes=(*lead.account.assumes, *of_its_workload))
@@ -77,7 +77,7 @@ def _of_lead(first: FirstRun, lead: Lead, prover: Prover, executor: Executor) ->
         # No run has tried advice that comes without a patch.
         return replace(finding, mend_ground="assumed", is_alone_on_purpose=mend.comes_with_being_alone)
     names_namespace = setup.application.manifests[lead.cause.workload].names_namespace
-    file = prover.patch_file(lead)
+    file = patch_file(setup.application, lead)
     executor.keep(file, _patch_text(mend, names_namespace=names_namespace))
     finding = replace(finding, patch=file, proof=lead.proof, condition=mend.condition, cost=mend.cost)
     return replace(finding, mend_ground="assumed") if mend.condition else finding

@@ -67,7 +67,7 @@ class _Judgement:
 
     def applied_to(self, gate: Gate) -> Gate:
         findings, mismatch = self._survival.findings, self._mismatch
-        gate = replace(gate, unasked=self._comparison.unasked, mismatch=mismatch)
+        gate = replace(gate, unasked=self._comparison.unasked, mismatch=mismatch, unjudged=self._comparison.unjudged)
         if mismatch.changes_harm and mismatch.has_same_manifests:
             known = (Standing("known") if each.word == "new" else each for each in gate.standings)
             return replace(gate, standings=tuple(known))
@@ -86,6 +86,8 @@ class _Judgement:
             return Standing("known")
         if standing.word != "new":
             return standing
+        if finding.category != "inherent" and any(each.service in comparison.unjudged for each in finding.incidents):
+            return replace(standing, fails=False)
         is_known = finding.category == "inherent" or comparison.has_id_of(finding)
         standing = replace(standing, incident=next(iter(comparison.grown(finding)), standing.incident))
         if lost := comparison.lost(finding):

@@ -1,6 +1,7 @@
 """Formats one harm, for a cell of the table, a sentence or a line of progress."""
 
 from cluster._base.printable import printable
+from cluster._experiments.checkers.numbers import counted
 from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.harm import Harm
@@ -30,12 +31,35 @@ def harm_clause(service: str, harm: Harm) -> str:
     if harm.exit_status is not None:
         return f"your judge ends with status {harm.exit_status}"
     parts = [_failures_clause(service, harm)] if harm.outcome != "unharmed" else []
-    if harm.blocks:
+    if harm.blocks and harm.of_nodes:
+        parts.append(
+            f"the other nodes keep the old version of {service}"
+            if parts
+            else f"the nodes keep the old version of {service}"
+        )
+    elif harm.blocks:
         parts.append(f"the {harm.blocks} never ends")
     return ", and ".join(parts) or f"{service} is unharmed"
 
 
+def _nodes_clause(daemon: str, harm: Harm) -> str:
+    is_one = harm.nodes == 1
+    nodes = f"all {harm.nodes} nodes" if harm.nodes == harm.of_nodes > 1 else f"{harm.nodes} of {harm.of_nodes} nodes"
+    if not harm.recovered:
+        return f"{nodes} {'is' if is_one else 'are'} left without a working pod of {daemon}"
+    if is_one:
+        return f"{nodes} lacks a ready pod of {daemon} for {duration(harm.seconds)}"
+    return f"{nodes} lack a ready pod of {daemon} for up to {duration(harm.seconds)} each"
+
+
+def _nodes_text(harm: Harm) -> str:
+    nodes = counted(harm.nodes, "node")
+    return f"{harm.outcome}, {nodes} {f'for {duration(harm.seconds)}' if harm.recovered else 'left without it'}"
+
+
 def _failures_clause(service: str, harm: Harm) -> str:
+    if harm.nodes:
+        return _nodes_clause(service, harm)
     if harm.is_of_kept:
         return f"requests to {service} fail on kept connections"
     some = f"{_percent(harm)} of the requests to {service}"
@@ -55,6 +79,8 @@ def _is_total(harm: Harm) -> bool:
 
 
 def _failures_text(harm: Harm) -> str:
+    if harm.nodes:
+        return _nodes_text(harm)
     share = _percent(harm)
     if harm.is_of_kept:
         return f"degraded, {harm.failed} failed on kept connections"
@@ -82,6 +108,8 @@ def brief_text(cell: Cell) -> str:
         return "?" if cell.problem else "-"
     if harm.exit_status:
         words = "FAILED"
+    elif harm.nodes and not harm.recovered:
+        words = f"{'DOWN ' if harm.outcome == 'down' else ''}{harm.nodes}/{harm.of_nodes}"
     elif harm.outcome == "down":
         words = f"DOWN {_compact(harm.silence)}" if harm.recovered else "DOWN"
     elif harm.blocks:

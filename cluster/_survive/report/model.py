@@ -95,6 +95,8 @@ class Report(NamedTuple):
     unread: Sequence[str]
     way_on: str
     """How to pass without the parts that are `unread`."""
+    nodes_legend: str = ""
+    """What explains the table of the DaemonSets."""
 
     @property
     def lists(self) -> dict[str, Sequence[str]]:

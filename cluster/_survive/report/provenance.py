@@ -8,7 +8,8 @@ from typing import NamedTuple
 
 _OF_INPUT = ("paths", "apps", "exclude", "skip", "namespace", "release", "values", "set", "kubeVersion", "apiVersions")
 """These options choose the application, so a change of them is judged as a change of its manifests."""
-_OF_VERDICT = ("faults", "failOn", "strict")
+NODE_FAULTS = "faults of DaemonSets"
+_OF_VERDICT = ("faults", NODE_FAULTS, "failOn", "strict")
 """These choose what can fail the job. All others can change the harm that is measured."""
 
 

@@ -10,7 +10,7 @@ from cluster._survive.phrases import grouped
 from cluster._survive.report.entrances import reach_of
 from cluster._survive.report.result import Finding, Role, Standing, Survival
 from cluster._survive.trials.cells import Incident
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 
 class Concern(IntEnum):
@@ -94,7 +94,7 @@ def _loss_in(incident: Incident) -> _Loss:
         return _Loss.FAILED_REQUESTS
     if incident.fault == "hang":  # every cluster loses nodes, but many programs never hang
         return _Loss.OUTAGE_IF_IT_HANGS
-    return _Loss.OUTAGE_IN_PLANNED_WORK if FAULTS[incident.fault].replaces_pods else _Loss.OUTAGE
+    return _Loss.OUTAGE_IN_PLANNED_WORK if ALL_FAULTS[incident.fault].replaces_pods else _Loss.OUTAGE
 
 
 def items_of(survival: Survival) -> list[Item]:

@@ -166,10 +166,22 @@ class Gate:
     stale: tuple[Stale, ...] = ()
     costs: tuple[Cost, ...] = ()
     mismatch: Mismatch = field(default_factory=Mismatch)
+    unjudged: tuple[str, ...] = ()
+    """The DaemonSets that the baseline had, and did not judge by their nodes."""
 
     @property
     def is_undecided(self) -> bool:
         return self.mismatch.may_hide or any(standing.is_in_doubt for standing in self.standings)
+
+
+@dataclass(frozen=True, slots=True)
+class Nodes:
+    """What the faults did to the nodes of DaemonSets. `table` has a cell for each fault and DaemonSet, and `untried`
+    says why a fault has no row. `daemon_sets` has their titles, each with one that always names the namespace."""
+
+    daemon_sets: Mapping[str, str] = field(default_factory=dict)
+    table: Mapping[str, Mapping[str, Cell]] = field(default_factory=dict)
+    untried: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,6 +200,8 @@ class Survival:
     `unread` has the parts of the application that could not be read, and `other_productions` the clusters,
     environments and installations that the baseline or an option has ruled out. The `undeclared` paths have
     workloads that Flux or Argo CD does not deploy.
+
+    `nodes` has the table of the DaemonSets, which are judged by their nodes.
 
     Secret values are masked in all its texts. The `files_with_secrets` in its folder need one, and hold it."""
 
@@ -219,6 +233,12 @@ class Survival:
     safeguards: Mapping[str, Mapping[str, float]] = field(default_factory=dict, repr=False)
     other_productions: tuple[str, ...] = field(default=(), repr=False)
     undeclared: tuple[str, ...] = field(default=(), repr=False)
+    nodes: Nodes = field(default_factory=Nodes, repr=False)
+
+    @property
+    def rows(self) -> list[tuple[str, Mapping[str, Cell]]]:
+        """Each fault with its cells, first of the Services and then of the DaemonSets."""
+        return [*self.table.items(), *self.nodes.table.items()]
 
     @property
     def assumes(self) -> set[str]:
@@ -235,7 +255,7 @@ class Survival:
 
     @property
     def _cells(self) -> list[Cell]:
-        return [cell for row in self.table.values() for cell in row.values()]
+        return [cell for _, row in self.rows for cell in row.values()]
 
     @property
     def standings(self) -> list[tuple[Finding, Standing]]:
@@ -244,7 +264,7 @@ class Survival:
 
     @property
     def workloads_tried(self) -> int:
-        return sum(not why for why in self.workloads.values()) if self.table else 0
+        return sum(not why for why in self.workloads.values()) if self.rows else 0
 
     @property
     def missing(self) -> list[Unread]:
@@ -255,7 +275,7 @@ class Survival:
         """Returns whether the runs have shown what each fault does to these Services, or without any to all.
 
         Only then may a sentence say that something did not happen."""
-        cells = [row[name] for row in self.table.values() for name in services or row if name in row]
+        cells = [row[name] for _, row in self.rows for name in services or row if name in row]
         return any(cell.harm is not None for cell in cells) and not any(cell.problem for cell in cells)
 
     @property

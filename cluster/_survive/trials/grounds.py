@@ -12,6 +12,7 @@ from cluster._survive.application.options import STARTUP
 from cluster._survive.application.pod_timing import pre_stop_sleep
 from cluster._survive.application.setup import Setup
 from cluster._survive.phrases import listed
+from cluster._survive.trials.daemon_faults import BROKEN_AFTER
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
 
@@ -21,6 +22,7 @@ ZONES, NODES, DISKS, IMAGES, COMPLETE = "zones", "nodes", "disks", "images", "co
 READ, LIKENESS, ANY_POD, RESEMBLES = "read", "likeness", "any-pod", "resembles"
 AT_ONCE, BUSY = "drains-at-once", "busy-connections"
 CALLS, NEEDS_ALL, ENTRANCES = "calls", "needs-all", "entrances"
+POOLS, BROKEN = "tainted-nodes", "broken-version"
 _NEARLY_ALL = 0.9
 
 
@@ -95,6 +97,14 @@ def assumptions(setup: Setup) -> dict[str, Assumption]:
         NEEDS_ALL: Assumption("a Service is down while one that it needs is down", real),
         ENTRANCES: Assumption(
             "the Services that no other one needs are the entrances", "Name them with --entrance, or in survive.yaml."
+        ),
+        POOLS: Assumption(
+            "some of your nodes have a taint, and the pods there need the DaemonSet too",
+            "Add the output of `kubectl get nodes -o yaml`, whose taints count as meant.",
+        ),
+        BROKEN: Assumption(
+            f"a broken version passes no probe, and ends after {BROKEN_AFTER} s",
+            "One that passes its probes and keeps running reaches every node, whatever the manifest says.",
         ),
         COMPLETE: Assumption("nothing else is installed beside these manifests", "Name the other files too."),
     }

@@ -26,7 +26,10 @@ class Harm:
     not measured but added, for the worst phase of a timer.
 
     With `is_of_kept`, only clients that keep their connections have suffered it. If the user's own command was the
-    judge, there are no figures, but its `exit_status`."""
+    judge, there are no figures, but its `exit_status`.
+
+    The harm to a DaemonSet has no requests. Of the `of_nodes` that it is for, `nodes` lacked its ready pod, one of
+    them for `seconds`. It has `recovered` if all got the pod back, and otherwise `nodes` counts those that did not."""
 
     outcome: Outcome = "unharmed"
     failed: int = 0
@@ -38,6 +41,8 @@ class Harm:
     luck: float = 0.0
     is_of_kept: bool = False
     exit_status: int | None = None
+    nodes: int = 0
+    of_nodes: int = 0
 
     def __bool__(self) -> bool:
         return self.outcome != "unharmed" or bool(self.blocks)

@@ -141,8 +141,9 @@ class Observation:
     partition: PartitionRecord | None = None
     ready_nodes: Mapping[str, list[tuple[float, bool]]] = field(default_factory=dict)
     """The times at which each node became ready, or ceased to be."""
+    began: float = 0.0
     ended: float = math.inf
-    """When the timeline was over. The faults that were still in force were taken back only then."""
+    """The timeline lasted from `began` to `ended`. The faults that were still in force were taken back only then."""
     has_waited_in_vain: bool = False
 
     def latest(self, clients: str) -> list[Request]:
@@ -157,6 +158,7 @@ def observe(run: Run) -> Observation:
     zones, noticed = _nodes(run, since)
     waits, pods = _waits_for_answers(run), _pods(run)
     struck = frozenset(_struck_machines(faults) & zones.keys())
+    began, ended = run.meta.phases.get("timeline", (since, run.meta.seconds))
     return Observation(
         problem=_problem(run) or _lost_by_chance(run, struck),
         requests=_requests(run),
@@ -179,7 +181,8 @@ def observe(run: Run) -> Observation:
         hit_pods=frozenset(_hit_pods(faults, pods)),
         partition=partition_in(run),
         ready_nodes=_readiness_of_nodes(run),
-        ended=run.meta.phases.get("timeline", (0.0, run.meta.seconds))[1],
+        began=began,
+        ended=ended,
         has_waited_in_vain=any(moment.condition and moment.outcome == "violated" for moment in run.moments),
     )
 

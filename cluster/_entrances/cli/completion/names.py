@@ -25,9 +25,9 @@ def engines(line: TypedLine, begun: str) -> Iterable[str]:
 
 
 def survival_faults(line: TypedLine, begun: str) -> Iterable[str]:
-    from cluster._survive.trials.faults import FAULTS
+    from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
-    return (begun[: begun.rfind(",") + 1] + name for name in FAULTS)
+    return (begun[: begun.rfind(",") + 1] + name for name in ALL_FAULTS)
 
 
 def formats(line: TypedLine, begun: str) -> Iterable[str]:

@@ -15,6 +15,7 @@ from cluster._survive.application.model import Workload
 from cluster._survive.application.setup import Setup
 from cluster._survive.causes.kinds import (
     budgets,
+    daemons,
     inherent,
     probes,
     programs,
@@ -84,6 +85,7 @@ _KINDS: tuple[Kind, ...] = (
     inherent.NeedsControlPlane(),
     inherent.Unexplained(),
     inherent.Stalled(),
+    *daemons.KINDS,
 )
 CAUSES: Mapping[str, Kind] = {kind.key: kind for kind in _KINDS}
 _READ_ANEW = (shutdown.HookOutlastsGrace, shutdown.SidecarEndsFirst)

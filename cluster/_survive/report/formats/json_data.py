@@ -12,16 +12,20 @@ from cluster._survive.patches.mending import Diff
 from cluster._survive.report.harm_text import cell_text, harm_text
 from cluster._survive.report.model import Entry, Report
 from cluster._survive.report.provenance import Provenance
-from cluster._survive.report.result import FORMAT, Change, Gate, Role, Threat
+from cluster._survive.report.result import FORMAT, Change, Gate, Nodes, Role, Threat
 from cluster._survive.trials.cells import Cell, Incident
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 from cluster._survive.trials.harm import Harm
 
 
 def to_data(report: Report) -> dict[str, Any]:
     survival, numbers = report.answer, report.numbers
     table = [
-        {"fault": fault, "title": FAULTS[fault].title, "services": {name: _cell(cell) for name, cell in row.items()}}
+        {
+            "fault": fault,
+            "title": ALL_FAULTS[fault].title,
+            "services": {name: _cell(cell) for name, cell in row.items()},
+        }
         for fault, row in survival.table.items()
     ]
     return {
@@ -39,6 +43,7 @@ def to_data(report: Report) -> dict[str, Any]:
         "folder": str(survival.folder),
         "services": dict(survival.services),
         "table": table,
+        **_nodes(survival.nodes),
         "findings": [_finding(entry) | {"number": numbers[entry.finding] or None} for entry in report.entries],
         "roles": {name: _role(role) for name, role in survival.roles.items()},
         "threats": list(map(_threat, survival.threats, report.threats)),
@@ -60,6 +65,17 @@ def to_data(report: Report) -> dict[str, Any]:
     }
 
 
+def _nodes(nodes: Nodes) -> dict[str, Any]:
+    """An answer that is about no DaemonSet has none of these keys."""
+    if nodes == Nodes():
+        return {}
+    table = []
+    for fault, row in nodes.table.items():
+        cells = {name: _cell(cell) for name, cell in row.items()}
+        table.append({"fault": fault, "title": ALL_FAULTS[fault].title, "daemonSets": cells})
+    return {"daemonSets": dict(nodes.daemon_sets), "nodeTable": table, "untriedOnNodes": dict(nodes.untried)}
+
+
 def _unread(part: Unread) -> dict[str, Any]:
     names = "id", "path", "object", "place", "reason", "remedy", "command", "standing"
     return {name: getattr(part, name) for name in names}
@@ -69,6 +85,8 @@ def _harm(harm: Harm) -> dict[str, Any]:
     figures = {"share": round(harm.share, 3), "seconds": round(harm.seconds, 2), "silence": round(harm.silence, 2)}
     facts = {"failed": harm.failed, "recovered": harm.recovered, "blocks": harm.blocks}
     facts |= {"keptConnections": harm.is_of_kept, "exitStatus": harm.exit_status}
+    if harm.of_nodes:
+        facts |= {"nodes": harm.nodes, "ofNodes": harm.of_nodes}
     return {"outcome": harm.outcome, "text": harm_text(harm), **figures, **facts}
 
 

@@ -6,11 +6,13 @@ from cluster._base.printable import printable
 from cluster._survive.report.harm_text import cell_text
 from cluster._survive.report.model import Report
 from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.daemon_faults import ALL_FAULTS, DAEMON_FAULTS
 from cluster._survive.trials.faults import FAULTS
 
 
 def render(report: Report) -> str:
-    """Returns a test case for each Service and fault. With a gate, what fails is a further case for each finding."""
+    """Returns a test case for each Service or DaemonSet and each fault. With a gate, what fails is a further case
+    for each finding."""
     survival, root = report.answer, Element("testsuites")
     suite = SubElement(root, "testsuite", name="survive", time="0")
     SubElement(SubElement(suite, "properties"), "property", name="coverage", value=report.extent)
@@ -20,7 +22,16 @@ def render(report: Report) -> str:
     for fault in FAULTS:
         if fault in survival.table or fault in survival.untried:
             for service in survival.services:
-                _add_cell(suite, report, fault, service)
+                cell = survival.table.get(fault, {}).get(service, Cell())
+                _add_cell(
+                    suite, report, fault, service, cell, survival.untried.get(fault, "it does not concern this Service")
+                )
+    nodes = survival.nodes
+    for fault in DAEMON_FAULTS:
+        if fault in nodes.table or fault in nodes.untried:
+            for daemon in nodes.daemon_sets:
+                cell = nodes.table.get(fault, {}).get(daemon, Cell())
+                _add_cell(suite, report, fault, daemon, cell, nodes.untried.get(fault, DAEMON_FAULTS[fault].unfit))
     for entry in report.entries:
         if entry.standing and entry.standing.fails:
             case = SubElement(suite, "testcase", classname="gate", name=entry.finding.id, time="0")
@@ -36,12 +47,11 @@ def render(report: Report) -> str:
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + tostring(root, encoding="unicode") + "\n"
 
 
-def _add_cell(suite: Element, report: Report, fault: str, service: str) -> None:
+def _add_cell(suite: Element, report: Report, fault: str, service: str, cell: Cell, why_untried: str) -> None:
     survival = report.answer
-    case = SubElement(suite, "testcase", classname=service, name=FAULTS[fault].title, time="0")
-    cell = survival.table.get(fault, {}).get(service, Cell())
+    case = SubElement(suite, "testcase", classname=service, name=ALL_FAULTS[fault].title, time="0")
     if cell == Cell():
-        SubElement(case, "skipped", message=printable(survival.untried.get(fault, "it does not concern this Service")))
+        SubElement(case, "skipped", message=printable(why_untried))
         return
     lines = [cell_text(cell)]
     for finding in report.table.causes.get((fault, service), ()):

@@ -8,7 +8,7 @@ from cluster._experiments.report import code_spans
 from cluster._survive.report.harm_text import brief_text, marked_text
 from cluster._survive.report.model import HEADINGS, UNREAD_HEADING, Group, Report
 from cluster._survive.trials.cells import Cell
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 _MOST_COLUMNS = 5
 
@@ -24,12 +24,14 @@ def render(report: Report) -> str:
     for sentence in (*report.asides, *report.entrances):
         lines += ["", _plain(sentence)]
     if report.answer.table:
-        head, *rows = _brief_table(report) if is_brief else _table(report)
-        lines += ["", *(f"| {' | '.join(row)} |" for row in (head, ["---"] * len(head), *rows))]
+        lines += _grid(_brief_table(report) if is_brief else _table(report))
+    if report.answer.nodes.table:
+        lines += _grid(_node_table(report))
     conditions = [f"Apply it only if this is true. {condition}" for condition in report.diff_conditions]
     lines += _section("The diff", _items([*report.diff, *report.diff_omissions, *conditions]))
     legend = f"{report.table.brief_legend} {report.table.rows_legend}".strip() if is_brief else report.table.legend
-    lines += _section("What this rests on", _items([legend, *report.method, *report.remarks]))
+    legends = filter(None, [legend if report.answer.services else "", report.nodes_legend])
+    lines += _section("What this rests on", _items([*legends, *report.method, *report.remarks]))
     return "\n".join(lines) + "\n"
 
 
@@ -50,10 +52,22 @@ def _causes(groups: Iterable[Group]) -> list[str]:
     return lines
 
 
+def _grid(table: Iterable[list[str]]) -> list[str]:
+    head, *rows = table
+    return ["", *(f"| {' | '.join(row)} |" for row in (head, ["---"] * len(head), *rows))]
+
+
+def _node_table(report: Report) -> Iterator[list[str]]:
+    nodes = report.answer.nodes
+    yield ["", *map(_plain, nodes.daemon_sets)]
+    for fault, row in nodes.table.items():
+        yield [ALL_FAULTS[fault].title, *(_cell(cell, marked_text(cell)) for cell in row.values())]
+
+
 def _table(report: Report) -> Iterator[list[str]]:
     yield ["", *map(_plain, report.table.services)]
     for fault, row in report.answer.table.items():
-        yield [FAULTS[fault].title, *(_cell(row[name], marked_text(row[name])) for name in report.table.services)]
+        yield [ALL_FAULTS[fault].title, *(_cell(row[name], marked_text(row[name])) for name in report.table.services)]
 
 
 def _brief_table(report: Report) -> Iterator[list[str]]:

@@ -9,7 +9,7 @@ from cluster._experiments.report import templates
 from cluster._survive.report import harm_text
 from cluster._survive.report.formats import service_map
 from cluster._survive.report.model import Report
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 from cluster._survive.trials.strips import Strip
 
 _TONES = {0: "holds", 1: "violated", 2: "unknown"}
@@ -37,7 +37,7 @@ def render(report: Report) -> str:
         "tone": "unknown" if is_degraded else _TONES[survival.status],
         "map": service_map.map_of(survival),
         "box_height": service_map.HEIGHT,
-        "faults": FAULTS,
+        "faults": ALL_FAULTS,
         "numbers": {entry.finding: number for number, group in enumerate(report.groups, 1) for entry in group.entries},
         "harms": harm_text,
         "drawn": _drawn,

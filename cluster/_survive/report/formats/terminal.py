@@ -11,14 +11,15 @@ from cluster._survive.phrases import listed
 from cluster._survive.report.harm_text import brief_text, marked_text
 from cluster._survive.report.model import UNREAD_HEADING, Group, Naming, Report
 from cluster._survive.trials.cells import Cell
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 MOST_LINES = 60
 _MOST_FOR_FAILURES, _MOST_FOR_A_LIST, _MOST_ROWS = 20, 5, 9
 _MOST_FOR_CAUSES, _MOST_FOR_NOTES, _MOST_FOR_NAMES = 28, 4, 48
 _LEAST_FOR_CAUSES, _LEAST_FOR_NAMES = 12, 16
-_MOST_FOR_UNREAD = 12
+_MOST_FOR_UNREAD, _MOST_DAEMON_SETS = 12, 4
 _WIDEST_CELL = 28
+_BRIEF_NODES = "1/6 means that one of six stayed without it."
 _GAP = "   "
 _CODE, _NO_BREAK = re.compile("`[^`]+`"), "\N{OPEN BOX}"
 _TO_COPY = ("Repeat", "Patch")
@@ -38,10 +39,11 @@ def screen(report: Report, ending: Sequence[tuple[str, str]], width: int = 120) 
     last += _list("", report.diff_omissions, width, 2)
     asides = _paragraphs(report.asides, width) + _list("", report.entrances, width, 4)
     limits = _limits(report, width)
-    room = MOST_LINES - sum(len(block) + 1 for block in (*first, asides, limits, last) if block)
+    nodes = _fitting_node_table(report, width)
+    room = MOST_LINES - sum(len(block) + 1 for block in (*first, asides, nodes, limits, last) if block)
     table = _fitting_table(report, room - _LEAST_FOR_CAUSES, width) if report.answer.table else []
     causes = _causes(report.passing, min(_MOST_FOR_CAUSES, room - len(table) - 1), width)
-    return "\n\n".join("\n".join(block) for block in (*first, causes, asides, table, limits, last) if block)
+    return "\n\n".join("\n".join(block) for block in (*first, causes, asides, table, nodes, limits, last) if block)
 
 
 def _limits(report: Report, width: int) -> list[str]:
@@ -67,7 +69,9 @@ def details(report: Report, path: Naming, command: Naming, width: int = 120) -> 
         blocks.append(lines)
     blocks.append(_paragraphs(report.entrances, width))
     if report.answer.table:
-        blocks += [*_tables(report, width), _wrapped(report.table.legend, width)]
+        blocks += [*_tables(report.answer.table, report.table.services, width), _wrapped(report.table.legend, width)]
+    if (nodes := report.answer.nodes).table:
+        blocks += [*_tables(nodes.table, list(nodes.daemon_sets), width), _wrapped(report.nodes_legend, width)]
     blocks.append(_paragraphs([*report.diff, *report.diff_omissions, *report.method, *report.remarks], width))
     return "\n\n".join("\n".join(block) for block in blocks if block)
 
@@ -144,7 +148,8 @@ def _summary(group: Group, width: int) -> list[str]:
 
 
 def _fitting_table(report: Report, room: int, width: int) -> list[str]:
-    tables, legend = _tables(report, width), _wrapped(report.table.legend, width)
+    tables = _tables(report.answer.table, report.table.services, width)
+    legend = _wrapped(report.table.legend, width)
     if len(tables) == 1 and len(tables[0]) + len(legend) <= room:
         return tables[0] + legend
     # With few faults, a line for each Service has room for whole cells.
@@ -154,12 +159,31 @@ def _fitting_table(report: Report, room: int, width: int) -> list[str]:
     return _table_by_service(report, text_of, width, max(2, min(_MOST_ROWS, room - len(legend) - 1))) + legend
 
 
-def _tables(report: Report, width: int) -> list[list[str]]:
+def _fitting_node_table(report: Report, width: int) -> list[str]:
+    """Returns a line for each fault if the DaemonSets have the screen to themselves, and else one for each of them."""
+    nodes = report.answer.nodes
+    if not nodes.table:
+        return []
+    names = list(nodes.daemon_sets)
+    tables = _tables(nodes.table, names, width)
+    if len(tables) == 1 and not report.answer.table:
+        return tables[0] + _wrapped(report.nodes_legend, width)
+    names.sort(key=lambda name: -sum(row[name].outcome == "down" for row in nodes.table.values()))
+    shown = names[:_MOST_DAEMON_SETS]
+    columns = [[fault, *(brief_text(row[name]) for name in shown)] for fault, row in nodes.table.items()]
+    room = max(_LEAST_FOR_NAMES, min(_MOST_FOR_NAMES, width - _width(columns, "  ") - 2))
+    heads = ["DaemonSet", *(_shortened([name.partition(" ")[2]], room) for name in shown)]
+    more = [f"The page has {counted(len(names) - len(shown), 'more DaemonSet')}."] if names != shown else []
+    legend = _wrapped(f"{report.nodes_legend} {_BRIEF_NODES}", width)
+    return [*_aligned([heads, *columns], "  "), *more, *legend]
+
+
+def _tables(rows: Mapping[str, Mapping[str, Cell]], names: Sequence[str], width: int) -> list[list[str]]:
     """Returns a line for each fault. Services that do not fit beside each other continue in a further table."""
-    titles = ["", *(FAULTS[fault].title for fault in report.answer.table)]
+    titles = ["", *(ALL_FAULTS[fault].title for fault in rows)]
     tables: list[list[list[str]]] = []
-    for name in report.table.services:
-        column = [name, *(marked_text(row[name]) for row in report.answer.table.values())]
+    for name in names:
+        column = [name, *(marked_text(row[name]) for row in rows.values())]
         if not tables or _width([*tables[-1], column], _GAP) > width:
             tables.append([titles])
         tables[-1].append(column)

@@ -2,7 +2,7 @@
 
 from cluster._survive.report.model import Report
 from cluster._survive.report.result import Survival
-from cluster._survive.report.sentences import caveats, coverage, findings, table, threats, verdict
+from cluster._survive.report.sentences import caveats, coverage, findings, nodes, table, threats, verdict
 from cluster._survive.report.sentences.gate import improvements, warnings
 
 
@@ -19,6 +19,7 @@ def report_of(survival: Survival) -> Report:
         unread=list(map(coverage.part_text, survival.unread)),
         way_on=coverage.way_on(survival),
         table=table.table_of(survival),
+        nodes_legend=nodes.legend(survival),
         entries=entries,
         groups=findings.groups_of(survival, entries),
         asides=list(findings.asides(survival)),

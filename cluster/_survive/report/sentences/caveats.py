@@ -1,18 +1,18 @@
 """Words what the answer and its diff rest on, and what they leave out."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from cluster._experiments.report.code_spans import ours, with_commands
 from cluster._survive.phrases import distinct, grouped, listed
 from cluster._survive.report.harm_text import MARK, duration
 from cluster._survive.report.result import Survival
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 from cluster._survive.trials.grounds import Ground
 from cluster._survive.trials.observation import JUDGE
 
 
 def when(fault: str) -> str:
-    return "in a rollout" if fault == "rollout" else f"when {FAULTS[fault].title}"
+    return "in a rollout" if fault == "rollout" else f"when {ALL_FAULTS[fault].title}"
 
 
 def ground_text(survival: Survival, ground: Ground | None, assumes: Sequence[str]) -> str:
@@ -31,7 +31,10 @@ def method(survival: Survival) -> Iterator[str]:
         yield f"The clients asked {listed(names)} by {way}."
     limits = [f"{duration(seconds)} for {name}" for name, seconds in survival.limits.items()]
     others = f", or {listed(limits)}" if limits else ""
-    yield f"A Service was down if it gave no answer for {duration(survival.within)} or more{others}."
+    if survival.services:
+        yield f"A Service was down if it gave no answer for {duration(survival.within)} or more{others}."
+    if survival.nodes.table:
+        yield "A DaemonSet was down if a Ready node still lacked its ready pod when that had had the time to start."
     reasons = {name: role.entrance for name, role in survival.roles.items() if role.entrance and not role.is_guess}
     for reason, names in grouped(reasons, reasons.get).items():
         yield f"Taken for an entrance, because {reason}: {listed(names)}."
@@ -41,7 +44,7 @@ def notes(survival: Survival) -> Iterator[str]:
     """Yields what limits the answer. A screen has room for the first few."""
     if survival.files_with_secrets:
         yield f"These files contain secret values, so do not publish them: {listed(survival.files_with_secrets)}."
-    for fault, row in survival.table.items():
+    for fault, row in survival.rows:
         problems = dict.fromkeys(cell.problem for cell in row.values() if cell.problem)
         for problem in problems:
             yield f"A run showed nothing of what happens {when(fault)}: {problem}."
@@ -51,9 +54,17 @@ def notes(survival: Survival) -> Iterator[str]:
         if why:
             yield f"Not struck, because {why}: {listed(titles)}."
     yield from map(with_commands, survival.notes[1:])
-    for why, faults in grouped(survival.untried, survival.untried.get).items():
-        titles = [FAULTS[fault].title for fault in faults]
-        yield with_commands(f"Not tried, because {why}: {'; '.join(titles)}.")
+    if survival.services:
+        yield from _untried("Not tried", survival.untried)
+    elif survival.untried:
+        yield "There is no Service to ask, so no fault was judged by requests."
+    yield from _untried("Not tried on DaemonSets", survival.nodes.untried)
+
+
+def _untried(head: str, reasons: Mapping[str, str]) -> Iterator[str]:
+    for why, faults in grouped(reasons, reasons.get).items():
+        titles = [ALL_FAULTS[fault].title for fault in faults]
+        yield with_commands(f"{head}, because {why}: {'; '.join(titles)}.")
 
 
 def assumptions(survival: Survival) -> Iterator[str]:

@@ -14,7 +14,7 @@ from cluster._survive.report.result import Finding, Gate, Standing, Survival
 from cluster._survive.report.sentences.caveats import ground_text
 from cluster._survive.report.sentences.gate import standing_text
 from cluster._survive.trials.cells import Incident
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 
 def entries_of(survival: Survival) -> list[Entry]:
@@ -51,7 +51,7 @@ def _harm_sentences(incidents: Sequence[Incident]) -> list[str]:
     worst = incidents[0]
     sentences = [_incident_text(worst, listed(worst.behind))]
     if faults := {incident.fault for incident in incidents} - {worst.fault}:
-        sentences.append(f"Also under: {'; '.join(FAULTS[name].title for name in FAULTS if name in faults)}.")
+        sentences.append(f"Also under: {'; '.join(ALL_FAULTS[name].title for name in ALL_FAULTS if name in faults)}.")
     if others := distinct(incident.service for incident in incidents)[1:]:
         sentences.append(f"It also harms {listed(others)}.")
     return sentences

@@ -9,7 +9,7 @@ from cluster._survive.report.harm_text import duration, harm_text
 from cluster._survive.report.provenance import Mismatch
 from cluster._survive.report.ranking import items_of
 from cluster._survive.report.result import Change, Gate, Standing, Survival
-from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.daemon_faults import ALL_FAULTS
 
 
 def gate_sentences(survival: Survival, gate: Gate, doubt: str, down: Sequence[str]) -> Iterator[str]:
@@ -90,7 +90,7 @@ def standing_text(standing: Standing, gate: Gate) -> str:
 
 def _change_text(change: Change) -> str:
     before, now = map(harm_text, (change.before, change.now))
-    return f'{change.service} went from "{before}" to "{now}" under "{FAULTS[change.fault].title}".'
+    return f'{change.service} went from "{before}" to "{now}" under "{ALL_FAULTS[change.fault].title}".'
 
 
 def improvements(gate: Gate) -> Iterator[str]:
@@ -108,6 +108,9 @@ def warnings(gate: Gate) -> Iterator[str]:
         yield f"The baseline is from {version.before or 'an earlier version'}, and this is Capstan {version.now}."
     if gate.unasked:
         yield f"Only the baseline has {listed(gate.unasked)}, so nothing of that was compared."
+    if gate.unjudged:
+        text = f"The baseline did not judge {listed(gate.unjudged)} by the nodes, so no such finding fails the job."
+        yield f"{text} Make the baseline again to guard that too."
     for accepted, hint in gate.stale:
         text = f"{accepted.place}: these runs did not show the accepted risk {accepted.finding}."
         end = f", or else correct it: {hint}" if hint else "."

@@ -17,7 +17,7 @@ _MOST_SINGLE_ROWS = 6
 def table_of(survival: Survival) -> Table:
     services, alike = by_importance(survival), []
     grounds: dict[tuple[str, str], str] = {}
-    for fault, row in survival.table.items():
+    for fault, row in survival.rows:
         grounds |= {(fault, name): ground_text(survival, cell.ground, cell.assumes) for name, cell in row.items()}
     are_few = len(services) <= _MOST_SINGLE_ROWS
     for names in grouped(services, lambda name: name if are_few else _results_of(survival, name)).values():

@@ -9,6 +9,7 @@ from cluster._survive.phrases import distinct, listed
 from cluster._survive.report.entrances import reach_of
 from cluster._survive.report.ranking import items_of
 from cluster._survive.report.result import Survival
+from cluster._survive.report.sentences import nodes
 from cluster._survive.report.sentences.caveats import when
 from cluster._survive.report.sentences.coverage import NO_VERDICT, NOT_COMPARED
 from cluster._survive.report.sentences.gate import gate_sentences
@@ -28,7 +29,7 @@ _GATE_WORDS = {0: "PASSES", 1: "FAILS", 2: "UNKNOWN"}
 def word_and_reason(survival: Survival) -> tuple[str, str]:
     if survival.gate is None:
         return WORDS[survival.outcome], headline(survival)
-    down = _with_outcome(survival, "down")
+    down = [*_with_outcome(survival, "down"), *nodes.that_went_down(survival)]
     sentences = list(gate_sentences(survival, survival.gate, _doubt(survival), down))
     if survival.unread and survival.gate.baseline and survival.status == 0:
         sentences.insert(1, NOT_COMPARED)
@@ -39,8 +40,10 @@ def headline(survival: Survival) -> str:
     if survival.outcome == "unknown":
         return _doubt(survival)
     if survival.outcome == "unharmed":
-        return f"No request failed {_under(survival, 'any')}."
-    sentences = [_harm_sentence(survival), *_stall_sentences(survival), *_causes_sentences(survival)]
+        of_services = [f"No request failed {_under(survival, 'any')}."] if survival.table else []
+        return " ".join([*of_services, *nodes.harm_sentences(survival)])
+    sentences = [_harm_sentence(survival), *_stall_sentences(survival)] if survival.table else []
+    sentences += [*nodes.harm_sentences(survival), *_causes_sentences(survival)]
     if failed := sum(bool(row[JUDGE].harm) for row in survival.table.values() if JUDGE in row):
         sentences.insert(0, f"Your judge failed {_under(survival, failed)}.")
     return " ".join(sentences)
@@ -54,14 +57,14 @@ def _under(survival: Survival, how_many: int | str) -> str:
 def _doubt(survival: Survival) -> str:
     if survival.missing:
         return NO_VERDICT
-    for fault, row in survival.table.items():
+    for fault, row in survival.rows:
         for cell in row.values():
             if cell.problem:
                 return f"Nothing is known of what happens {when(fault)}: {cell.problem}."
     for finding in survival.findings:
         if finding.is_fatal:
             return f"A part of the application may never work. {finding.sentence}"
-    if not survival.services:
+    if not survival.services and not survival.nodes.daemon_sets:
         return "No fault was tried, because there is neither a Service to ask nor a DaemonSet whose nodes to watch."
     return "No fault could be tried."
 

@@ -1,0 +1,96 @@
+"""Judges the DaemonSets of an application by their nodes: each fault once, and then the patches."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from cluster._survive.application import daemons
+from cluster._survive.application.model import Ref
+from cluster._survive.application.setup import Setup
+from cluster._survive.causes.daemon_exploration import Aim, DaemonExplorer, NodeOutcome, obstacle
+from cluster._survive.causes.evidence import Lead
+from cluster._survive.causes.exploration import Explorer
+from cluster._survive.causes.first_run import FirstRun
+from cluster._survive.patches.daemon_proofs import DaemonProver
+from cluster._survive.phrases import by_key, distinct, listed
+from cluster._survive.report.result import Nodes
+from cluster._survive.trials import grounds
+from cluster._survive.trials.cells import Cell
+from cluster._survive.trials.daemon_faults import DAEMON_FAULTS
+from cluster._survive.trials.executor import Executor
+from cluster._survive.trials.faults import FAULTS
+
+
+class DaemonStudy:
+    """Runs the faults when it is made. `whole` has every workload that starts, and asks no Service."""
+
+    def __init__(self, first: FirstRun, explorer: Explorer, executor: Executor) -> None:
+        setup, reading = first.setup, first.reading
+        application = reading.application.without(reading.unstarted) if reading.unstarted else reading.application
+        self.whole = Setup(application, setup.stage, setup.options, start_times=setup.start_times)
+        self._daemons = daemons.daemon_sets(application)
+        self._wanted = [name for name in DAEMON_FAULTS if name in (setup.options.faults or DAEMON_FAULTS)]
+        self._obstacles: dict[Aim, str] = {}
+        for fault in self._wanted:
+            self._obstacles |= {(fault, each.ref): obstacle(self.whole, fault, each) for each in self._daemons}
+        own = DaemonExplorer(self.whole, explorer, executor)
+        outcomes = own.explore(application, {aim for aim, why in self._obstacles.items() if not why})
+        self._outcomes = {outcome.aim: outcome for outcome in outcomes}
+        self.prover = DaemonProver(self.whole, own, outcomes)
+
+    @property
+    def struck(self) -> set[Ref]:
+        return {daemon for _, daemon in self._outcomes}
+
+    def prove(self, others: Iterable[Lead]) -> None:
+        """`others` are the causes of the harm to Services."""
+        helpful = (lead for lead in others if lead.cause.workload in self.struck and lead.proof and lead.proof.helped)
+        self.prover.prove([patch for lead in helpful for patch in lead.mend.patches])
+
+    def nodes(self) -> Nodes:
+        title_of = self.whole.application.title_of
+        table, untried = {}, {}
+        for fault in self._wanted:
+            if any((fault, daemon.ref) in self._outcomes for daemon in self._daemons):
+                table[fault] = {
+                    title_of(each.ref): self._cell(self._outcomes.get((fault, each.ref))) for each in self._daemons
+                }
+            elif self._daemons:
+                untried[fault] = self._obstacles[fault, self._daemons[0].ref]
+            elif self.whole.options.faults and fault not in FAULTS:
+                untried[fault] = "no DaemonSet runs"
+        names = {title_of(each.ref): f"{each.ref.kind} {each.ref.name}.{each.ref.namespace}" for each in self._daemons}
+        return Nodes(names, table, untried)
+
+    def _cell(self, outcome: NodeOutcome | None) -> Cell:
+        if outcome is None:
+            return Cell()
+        if outcome.harm is None:
+            return Cell(None, outcome.problem)
+        ground = grounds.ground_of(self.whole.options.world, outcome.assumes)
+        return Cell(outcome.harm, "", ground, outcome.assumes, mended=self.prover.latest.get(outcome.aim))
+
+    def notes(self) -> Iterator[str]:
+        if not self._outcomes:
+            return
+        application, tried = self.whole.application, {fault for fault, _ in self._outcomes}
+        spared = by_key((why, aim) for aim, why in self._obstacles.items() if why and aim[0] in tried)
+        for why, aims in spared.items():
+            faults = listed(distinct(fault for fault, _ in aims))
+            titles = listed(distinct(application.title_of(ref) for _, ref in aims))
+            yield f"The fault {faults} was not tried on {titles}, because {why}."
+        if self.whole.is_running:
+            return
+        choosy = [application.title_of(each.ref) for each in self._daemons if daemons.chooses_nodes(each)]
+        if choosy or application.objects("Node"):
+            text = f"The faults of DaemonSets had {self.whole.stage.workers} equal nodes, which stood for those that a "
+            yield f"{text}DaemonSet selects and tolerates. A node that it leaves out counts as no harm."
+        if unknown := daemons.unknown_classes(application):
+            yield f"No manifest has the PriorityClass {listed(unknown)}, so it counted as higher than ordinary pods."
+        if self.whole.options.judge is not None:
+            yield "Your judge was not run during the faults of DaemonSets."
+
+    def as_first(self, first: FirstRun) -> FirstRun:
+        """Returns the first run as the findings of DaemonSets need it, which are about no Service."""
+        return replace(first, setup=self.whole)

@@ -1,0 +1,137 @@
+"""Applies the patches of DaemonSets together, and runs their faults again.
+
+As in `proofs.py` this goes on in rounds. A rollout that a patch lets move can show that nothing stops a broken
+version, and that cause gets its patch in the next round. A patch with which pods do not start is withdrawn.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+
+from cluster._kubernetes.api.meta import Object
+from cluster._survive.application.model import Application, Ref
+from cluster._survive.application.setup import Setup
+from cluster._survive.causes.daemon_exploration import Aim, DaemonExplorer, NodeOutcome, leads_in
+from cluster._survive.causes.evidence import Lead, Proof
+from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.causes.kinds.daemons import NoPriority
+from cluster._survive.causes.kinds.kind import Cause, Mend
+from cluster._survive.patches.proofs import patch_file
+from cluster._survive.trials.daemon_faults import DAEMON_FAULTS
+from cluster._survive.trials.harm import Harm
+
+_MOST_ROUNDS = 3
+
+
+class DaemonProver:
+    """Finds the `leads` in the `outcomes` of the application as it is, and gives each that has a patch its proof."""
+
+    def __init__(self, whole: Setup, explorer: DaemonExplorer, outcomes: Sequence[NodeOutcome]) -> None:
+        self.leads = leads_in(whole, outcomes, explorer)
+        self.latest: dict[Aim, Harm] = {}
+        """The harm that each patched DaemonSet had last."""
+        self._whole = whole
+        self._explorer = explorer
+        self._before = {outcome.aim: outcome for outcome in outcomes}
+
+    def prove(self, others: Sequence[Object]) -> None:
+        """`others` are the patches for the Services' harm, which the user will apply along with these."""
+        for number in range(1, _MOST_ROUNDS + 1):
+            if not (fresh := [lead for lead in self._patched() if lead.proof is None]):
+                return
+            patches = [*others, *(patch for lead in self._patched() for patch in lead.mend.patches)]
+            name = "mended" if number == 1 else f"mended-{number}"
+            outcomes = self._run(self._whole.application.patched(patches), fresh, name)
+            if harmful := self._harmful(fresh, outcomes):
+                for cause, what in harmful.items():
+                    lead = self.leads[cause]
+                    lead.mend = Mend.withheld(lead.mend.advice, f"with it {what}")
+                continue  # what these runs have shown of other patches may be the work of the withdrawn ones
+            self.latest |= {aim: outcome.harm for aim, outcome in outcomes.items() if outcome.harm is not None}
+            for lead in fresh:
+                lead.proof = self._proof(lead, outcomes)
+            self._uncover(outcomes.values())
+        for lead in self._patched():
+            if lead.proof is None:
+                lead.mend = Mend.withheld(lead.mend.advice, "it could not be tried; ask again with the other patches")
+
+    def prove_diff(
+        self, rendered: Application, changed: Collection[Ref], leads: Sequence[Lead], name: str
+    ) -> dict[Cause, str]:
+        """Proves these leads on the application that a diff gives. Returns why each one has failed that did."""
+        whole, doubtful = self._whole.application, [lead for lead in leads if lead.cause.workload in changed]
+        if missing := [lead for lead in doubtful if lead.cause.workload not in rendered.workloads]:
+            return {lead.cause: f"with it there is no {whole.title_of(lead.cause.workload)}" for lead in missing}
+        unstarted = rendered.workloads.keys() - whole.workloads.keys()
+        outcomes = self._run(whole.with_other(rendered.without(unstarted).manifests.values()), doubtful, name)
+        failed = (lead for lead in doubtful if not self._proof(lead, outcomes).helped)
+        failures = {lead.cause: "in this form it did not help" for lead in failed}
+        return failures | {cause: f"with it {what}" for cause, what in self._harmful(doubtful, outcomes).items()}
+
+    def _patched(self) -> list[Lead]:
+        return [lead for lead in self.leads.values() if lead.mend.patches]
+
+    def _files_for(self, daemon: Ref, but: Lead | None = None) -> tuple[str, ...]:
+        others = (lead for lead in self._patched() if lead is not but and lead.cause.workload == daemon)
+        return tuple(patch_file(self._whole.application, lead) for lead in others)
+
+    def _run(self, application: Application, leads: Iterable[Lead], name: str) -> dict[Aim, NodeOutcome]:
+        aims: set[Aim] = set()
+        for lead in leads:
+            daemon = self._whole.application.workloads[lead.cause.workload]
+            faults = (*(sighting.incident.fault for sighting in lead.sightings), *lead.mend.guards)
+            aims.update((fault, daemon.ref) for fault in faults if DAEMON_FAULTS[fault].fits(self._whole, daemon))
+        return {outcome.aim: outcome for outcome in self._explorer.explore(application, aims, name)}
+
+    def _harmful(self, leads: Sequence[Lead], outcomes: Mapping[Aim, NodeOutcome]) -> dict[Cause, str]:
+        """Returns the patches with which a DaemonSet does not start, or has a harm that nothing explains."""
+        blamed: dict[Cause, str] = {}
+        for (fault, daemon), outcome in outcomes.items():
+            own, title = (
+                [lead for lead in leads if lead.cause.workload == daemon],
+                outcome.setup.application.title_of(daemon),
+            )
+            event = f" ({outcome.event.rstrip('.')})" if outcome.event else ""
+            if outcome.is_unsteady:
+                # A quota can forbid a priority class, and nothing forbids the other fields.
+                suspects = [lead for lead in own if lead.cause.kind == NoPriority.key] or own
+                blamed |= {lead.cause: f"not all pods of {title} could start{event}" for lead in suspects}
+            elif (
+                outcome.cause
+                and CAUSES[outcome.cause.kind].category == "unexplained"
+                and outcome.cause not in self.leads
+            ):
+                what = f"a node did not get a new pod of {title}{event}"
+                blamed |= {lead.cause: what for lead in own if fault in lead.mend.guards}
+        return blamed
+
+    def _proof(self, lead: Lead, outcomes: Mapping[Aim, NodeOutcome]) -> Proof:
+        """A patch has to help under each fault that has shown its cause. The proof is the first that failed, if any."""
+        proofs, beside = [], self._files_for(lead.cause.workload, but=lead)
+        for daemon, before in lead.sightings:
+            after = outcomes[before.fault, daemon]
+            if after.harm is None:
+                proofs.append(Proof(None, before, problem=after.problem))
+                continue
+            helped = after.harm.outcome != "down" and not after.harm.blocks
+            proofs.append(Proof(helped, before, after.harm, self._explorer.keep(after), beside))
+        return next((proof for proof in proofs if not proof.helped), proofs[0])
+
+    def _uncover(self, outcomes: Iterable[NodeOutcome]) -> None:
+        """Adds the flaws that only the patched DaemonSets show, under the faults that the user has asked about."""
+        new = []
+        for outcome in outcomes:
+            cause = outcome.cause
+            if (
+                cause
+                and cause not in self.leads
+                and CAUSES[cause.kind].category == "flaw"
+                and outcome.aim in self._before
+            ):
+                new.append(outcome)
+        found = leads_in(self._whole, new, self._explorer)
+        for lead in found.values():
+            behind = self._files_for(lead.cause.workload)
+            lead.sightings = [each._replace(incident=replace(each.incident, behind=behind)) for each in lead.sightings]
+        self.leads |= found
