@@ -15,4 +15,9 @@ throttling    the model of CPU against a real cgroup
 delegation    what a real systemd shows of a delegated cgroup
 stories       partitions and failovers with three masters, compared change by change
 pressure      nodes that run out of memory or disk, and the pods that their kubelets evict
+daemons       what `survive` says of DaemonSets
+cuts          what `cap -f` says of partitions
+answers       asks one of those two commands
+agreement     the outcomes of those two sections as data, and their count
+section       measures, keeps and compares them
 """

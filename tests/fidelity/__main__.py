@@ -10,13 +10,16 @@ from pathlib import Path
 
 from tests.fidelity import cells, kubernetes, measuring, ours
 from tests.fidelity.applications import draw
+from tests.fidelity.cuts.section import SECTION as CUTS
+from tests.fidelity.daemons.section import SECTION as DAEMONS
 from tests.fidelity.flaws import FLAWS
 from tests.fidelity.orders import reversed_pairs
 from tests.fidelity.pressure import section as pressure
 from tests.fidelity.stories import section as stories
 
 WORLDS = {"sim": ours.in_the_simulator, "containers": ours.on_containers}
-SECTIONS = (*measuring.SECTIONS, "stories", "pressure")
+_OF_ANSWERS = (DAEMONS, CUTS)
+SECTIONS = (*measuring.SECTIONS, "stories", "pressure", *(section.name for section in _OF_ANSWERS))
 CLASS_BAR, DURATION_BAR = 0.97, 0.9
 _SIDE_BY_SIDE = ("power", "zone")
 _UNTIL_INSTALLED = 60.0
@@ -26,7 +29,7 @@ _UNTIL_INSTALLED = 60.0
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="python -m tests.fidelity", description=__doc__)
     add = parser.add_argument
-    add("--seed", type=int, default=0, help="draws the applications, stories and cases (default: 0)")
+    add("--seed", type=int, default=0, help="draws what each section compares (default: 0)")
     add("--applications", type=int, default=40, metavar="N", help="the number of applications (default: 40)")
     add("--sections", nargs="+", choices=SECTIONS, help="(default: all; with --rounds 0, all that are kept)")
     add("--worlds", nargs="*", choices=WORLDS, default=list(WORLDS), help="ours to compare (default: both)")
@@ -37,7 +40,8 @@ def parse_arguments():
     add = parser.add_argument_group("the section `stories`").add_argument
     add("--drawn", type=int, default=20, metavar="N", help="the number of drawn stories (default: 20)")
     add("--written", action="store_true", help="takes the written stories in place of drawn ones")
-    add("--only", nargs="+", default=[], metavar="NAME", help="only these, such as seed-1-07 or quorum_long")
+    add = parser.add_argument_group("the sections `stories`, `daemons` and `cuts`").add_argument
+    add("--only", nargs="+", default=[], metavar="NAME", help="only these, such as seed-1-07, quorum_long or cut-1-07")
     add("--jobs", type=int, default=1, metavar="N", help="clusters that run side by side (default: 1)")
     options = parser.parse_args()
     if options.sections:
@@ -59,6 +63,16 @@ def parse_arguments():
             parser.error(reason)
         print(f"The section pressure is left out: {reason}.")
         options.has_pressure = False
+    options.answer_sections = []
+    for section in _OF_ANSWERS:
+        if options.patches or section.name not in (named or SECTIONS):
+            continue
+        if not (reason := section.obstacle(options)):
+            options.answer_sections.append(section)
+        elif named:
+            parser.error(reason)
+        else:
+            print(f"The section {section.name} is left out: {reason}.")
     return options
 
 
@@ -135,6 +149,7 @@ def main():
         verdicts.append(stories.run_section(options))
     if options.has_pressure:
         verdicts.append(pressure.run_section(options))
+    verdicts += [section.run(options) for section in options.answer_sections]
     sys.exit(0 if all(verdicts) else 1)
 
 

@@ -28,6 +28,7 @@ CLIENTS = "clients"
 BALANCER = "balancer"
 _ENTRANCE = "10.200.0.2"
 """The address of the balancer, or of the only master."""
+_LOCALHOST = "127.0.0.1"
 SERVER = f"https://{_ENTRANCE}:6443"
 _PROBES = {
     "etcd": ("http://127.0.0.1:2381", "readyz", "livez"),
@@ -101,24 +102,26 @@ def _pod_range(number):
 class Kubernetes:
     """Its files are in `folder`, and its processes below `cgroup`. Every node has the images of the `archives`.
 
-    `kubelet` has further settings of the workers' kubelets."""
+    `kubelet` has further settings of the workers' kubelets. With `own_balancers`, each worker runs its own haproxy,
+    so that it can use every apiserver on its side of a cut."""
 
-    def __init__(self, folder, cgroup, archives, masters=1, master_nodes=False, kubelet=None):
+    def __init__(self, folder, cgroup, archives, masters=1, master_nodes=False, kubelet=None, own_balancers=False):
         self._master_nodes = master_nodes
+        self._own_balancers = own_balancers
         self._settings = kubelet or {}
         self.token = secrets.token_hex(16)
         self.authority = folder / "apiserver.crt"
         self._folder = folder
         self._cgroup = cgroup
         self._archives = archives
-        self._kubeconfig = self._kubeconfig_for(_ENTRANCE)
+        self._kubeconfig = self._kubeconfig_for(_LOCALHOST if own_balancers else _ENTRANCE)
         addresses = [f"10.200.0.{3 + number}" for number in range(masters)] if masters > 1 else [_ENTRANCE]
         self._masters = {f"master-{number}": address for number, address in enumerate(addresses)}
         self.control_plane = {
             name: self._machine(name, address, self._master(name, address)) for name, address in self._masters.items()
         }
         if masters > 1:
-            self.control_plane[BALANCER] = self._machine(BALANCER, _ENTRANCE, self._balancer())
+            self.control_plane[BALANCER] = self._machine(BALANCER, _ENTRANCE, self._balancer(_ENTRANCE))
         self.workers = {
             name: self._machine(name, _address(number), self._worker(name, number))
             for number, name in enumerate(WORKERS)
@@ -158,7 +161,7 @@ class Kubernetes:
         folder = self._folder
         (folder / "tokens.csv").write_text(f"{self.token},tests,tests,system:masters\n")
         run("openssl", "genrsa", "-out", folder / "accounts.key", 2048)
-        addresses = [machine.address for machine in self.control_plane.values()]
+        addresses = [_LOCALHOST, *(machine.address for machine in self.control_plane.values())]
         run(
             *("openssl", "req", "-x509", "-noenc", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"),
             *("-subj", "/CN=apiserver", "-addext", "subjectAltName=" + ",".join(f"IP:{each}" for each in addresses)),
@@ -178,10 +181,10 @@ class Kubernetes:
         driver.write_text(_DRIVER)
         driver.chmod(0o755)
 
-    def _balancer(self):
+    def _balancer(self, address):
         check = f"check check-ssl ca-file {self.authority} on-marked-down shutdown-sessions"
         servers = "".join(f"  server {name} {address}:6443 {check}\n" for name, address in self._masters.items())
-        yield f"printf %s {shlex.quote(_HAPROXY + servers)} >/run/haproxy.cfg"
+        yield f"printf %s {shlex.quote(_HAPROXY.format(address=address) + servers)} >/run/haproxy.cfg"
         yield forever("haproxy", "-db", "-f", "/run/haproxy.cfg")
 
     def _master(self, name, address):
@@ -240,6 +243,8 @@ class Kubernetes:
         yield "echo 1 >/proc/sys/net/ipv4/ip_forward"
         for other in set(range(len(WORKERS))) - {number}:
             yield f"ip route add {_pod_range(other)} via {_address(other)}"
+        if self._own_balancers:
+            yield from self._balancer(_LOCALHOST)
         if "shutdownGracePeriod" in self._settings:
             yield shlex.join(["sh", "-e", str(Path(__file__).with_name("logind.sh"))])
         options = (*self._kubeconfig, f"--node-labels={ZONE}={WORKERS[name]}")
@@ -282,12 +287,12 @@ def _network(pods):
     return {"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": addresses}]}
 
 
-_HAPROXY = f"""global
+_HAPROXY = """global
   nbthread 1
   maxconn 500
 listen apiservers
   mode tcp
-  bind {_ENTRANCE}:6443
+  bind {address}:6443
   balance roundrobin
   option httpchk GET /readyz
   option redispatch

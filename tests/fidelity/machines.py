@@ -7,6 +7,7 @@ else outside of the cluster's folder. The kernel's settings that are not per nam
 import ctypes
 import os
 import shlex
+import shutil
 import signal
 import socket
 import subprocess
@@ -25,6 +26,8 @@ SETTINGS_OF_THE_KERNEL = {
     "kernel/keys/root_maxbytes": 25_000_000,
 }
 """A kubelet demands these values, and they would hold for the whole computer."""
+_FRUGAL_GO = {"GOMAXPROCS": "1", "GOGC": "300"}
+"""Dozens of Go programs share the processors. So they keep no spinning threads, and trade memory for collections."""
 _NAMESPACES = ("--cgroup", "--net", "--mount", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc")
 
 
@@ -84,7 +87,7 @@ class Machine:
         joining = "".join(f"echo $$ >{shlex.quote(str(cgroup))}/cgroup.procs && " for cgroup in cgroups)
         self._process = subprocess.Popen(
             ["sh", "-c", joining + 'exec unshare "$@"', "sh", *_NAMESPACES, "sh", "-ec", script],
-            env={"PATH": os.environ["PATH"], "HOME": "/run", "TMPDIR": "/run"},
+            env={"PATH": os.environ["PATH"], "HOME": "/run", "TMPDIR": "/run", **_FRUGAL_GO},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             start_new_session=True,
@@ -192,6 +195,21 @@ class Machine:
                 return socket.socket()
             finally:
                 _enter(own)
+
+    def fill_disk(self, share):
+        """Takes this share of a small worker's disk, as images and logs do that no eviction frees."""
+        disk = Path(f"/proc/{self._process.pid}/root/var/lib")
+        usage = shutil.disk_usage(disk)
+        assert usage.total <= 1 << 30, f"{self.name} has no disk of its own"
+        with (disk / "filler").open("wb") as file:
+            os.posix_fallocate(file.fileno(), 0, int(share * usage.total) - usage.used)
+
+    def runs_container(self, id):
+        """Asks the kernel, and so also knows this of a machine that is cut off."""
+        try:
+            return bool((self.cgroup / id / "cgroup.procs").read_text())
+        except OSError:
+            return False
 
     def signal_container(self, id, number):
         for pid in (self.cgroup / id / "cgroup.procs").read_text().split():

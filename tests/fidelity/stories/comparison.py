@@ -18,9 +18,9 @@ _CALLS = ("call", "page")
 _PERIODS = {"call": 2.0, "page": 2.0, "watch": 5.0, "Lease": 2 + 2 * 4.4}
 """Seconds by which the phases of timers move a change. An election of the store takes 1 to 2 s. A leader renews every
 2 s, and a candidate needs two looks, which are up to 4.4 s apart."""
-_NODE_PERIOD = 10 + 5.0
+NODE_PERIOD = 10 + 5.0
 """That of all other changes: a kubelet's heartbeat, and the node controller's look at it."""
-_LONGEST_BACK_OFF = 60.0
+LONGEST_BACK_OFF = 60.0
 """After a fault, a client's back-off has grown to about the fault's length, but no further than this."""
 _BRIEF = 3.0
 """A value that lasts fewer seconds need not be on the other side, because components merge such changes."""
@@ -101,13 +101,13 @@ def _is_on_time(ours, real, steps):
     """The share is of the time since the story's last step."""
     earlier = [step for step in steps if step.time <= min(ours.time, real.time) + 1]
     since = real.time - max((step.time for step in earlier), default=0.0)
-    period = _PERIODS.get(real.kind, _NODE_PERIOD)
+    period = _PERIODS.get(real.kind, NODE_PERIOD)
     if abs(ours.time - real.time) <= max(SHARE * since, period):
         return True
     if real.kind in _PERIODS or _is_grave(real):  # these wait for no watch to come back
         return False
     latest = max(ours.time, real.time)
-    return any(latest <= step.time + min(step.lasted, _LONGEST_BACK_OFF) + period for step in earlier if step.lasted)
+    return any(latest <= step.time + min(step.lasted, LONGEST_BACK_OFF) + period for step in earlier if step.lasted)
 
 
 def _aligned(own, theirs, steps):

@@ -23,14 +23,14 @@ def on_kubernetes(story, logs=None):
 async def _perform(story, folder, cgroup):
     cluster = Kubernetes(folder, cgroup, build_images(folder)[1:], len(MASTERS), story.master_nodes, story.kubelet)
     cluster.start_control_plane()
-    return await perform(story, _World(cluster))
+    return await perform(story, World(cluster))
 
 
 def _program(component):
     return {"store": "etcd", "kubelet": "kubelet", "runtime": "containerd"}.get(component, f"kube-{component}")
 
 
-class _World:
+class World:
     def __init__(self, cluster):
         self._cluster = cluster
         self._machines = cluster.machines

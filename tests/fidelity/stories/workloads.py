@@ -23,9 +23,7 @@ def tolerating(seconds, keys=_LOST):
     return [{"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds} for key in keys]
 
 
-def _preferring(first):
-    """After `first` come the last workers, which stories strike least."""
-    order = [first, *(node for node in reversed(WORKERS) if node != first)]
+def preferring(order):
     terms = [
         {"weight": weight, "preference": {"matchExpressions": [{"key": HOSTNAME, "operator": "In", "values": [node]}]}}
         for weight, node in zip((100, 10, 1), order, strict=False)
@@ -37,7 +35,8 @@ def pod_spec(on=None, toleration=20, container=(), **fields):
     """Without a node `on`, it has neither preferences nor tolerations."""
     probe = {"httpGet": {"path": "/", "port": 80}, "periodSeconds": 5}
     server = {"name": "server", "image": WEB_SERVER, "readinessProbe": probe, **dict(container)}
-    placed = {"affinity": _preferring(on), "tolerations": tolerating(toleration)} if on else {}
+    order = [on, *(node for node in reversed(WORKERS) if node != on)]  # stories strike the last workers least
+    placed = {"affinity": preferring(order), "tolerations": tolerating(toleration)} if on else {}
     return {"containers": [server], "terminationGracePeriodSeconds": 10, **placed, **fields}
 
 
