@@ -49,7 +49,8 @@ class Rule:
     id: str = ""
     expires: float = 0.0
     outside: tuple[str, ...] = field(default=(), kw_only=True)
-    """Which of "src" and "dst" stand for all others, and so include connections from OUTSIDE."""
+    """Which of "src" and "dst" stand for all others, and so include connections from OUTSIDE. An end that
+    includes them although it is only one side among others is "with-src" or "with-dst"."""
 
     TYPE: ClassVar[str] = ""
     LINK_EFFECT: ClassVar[str] = ""
@@ -63,11 +64,12 @@ class Rule:
 
     def matches_traffic(self, link: Link) -> bool:
         """The same for TCP and UDP on the data path."""
-        return self._with_outside().matches_link(link)
+        return self.with_outside().matches_link(link)
 
-    def _with_outside(self) -> Rule:
-        src = (*self.src, OUTSIDE) if self.src and "src" in self.outside else self.src
-        dst = (*self.dst, OUTSIDE) if self.dst and "dst" in self.outside else self.dst
+    def with_outside(self) -> Rule:
+        """Returns the rule with OUTSIDE among the names of each end that includes it."""
+        src = (*self.src, OUTSIDE) if self.src and ("src" in self.outside or "with-src" in self.outside) else self.src
+        dst = (*self.dst, OUTSIDE) if self.dst and ("dst" in self.outside or "with-dst" in self.outside) else self.dst
         return replace(self, src=src, dst=dst)
 
     def _one_way(self, src: str, src_machine: str, dst: str, dst_machine: str) -> bool:
@@ -292,7 +294,7 @@ class ConnectionFault(Rule):
         return False
 
     def matches_traffic(self, link: Link) -> bool:
-        return Rule.matches_link(self._with_outside(), link)
+        return Rule.matches_link(self.with_outside(), link)
 
 
 @dataclass(frozen=True)

@@ -115,22 +115,22 @@ def reads_across(run: Run, cut: InjectedFault, operations: Sequence[Operation]) 
         return None
     written: dict[str, dict[Names | None, float]] = {}
     for write in sorted(filter(is_write, during), key=span_of):
-        written.setdefault(write.key, {}).setdefault(sides[write.site], write.start)
+        written.setdefault(write.key, {}).setdefault(sides[write.client], write.start)
     count = 0
     reads = (o for o in during if o.kind in ("read", "cas"))
     for read in reads:
-        others = (time for side, time in written.get(read.key, {}).items() if side != sides[read.site])
+        others = (time for side, time in written.get(read.key, {}).items() if side != sides[read.client])
         count += min(others, default=math.inf) < span_of(read)[1]
     return count
 
 
 def divides_a_workload(run: Run, cut: InjectedFault, operations: Sequence[Operation]) -> bool:
     sides = _sides(run, cut, operations)
-    places = {(workload_of(o), sides[o.site]) for o in operations if sides[o.site]}
+    places = {(workload_of(o), sides[o.client]) for o in operations if sides[o.client]}
     return len(places) > len({workload for workload, _ in places})
 
 
 def _sides(run: Run, cut: InjectedFault, operations: Iterable[Operation]) -> dict[str, Names | None]:
-    """Returns the side of each site that has clients."""
-    by_site = {o.site: o for o in operations}
-    return {site: side_of_client(run, cut, o) for site, o in by_site.items()}
+    """Returns the side of each client."""
+    by_client = {o.client: o for o in operations}
+    return {client: side_of_client(run, cut, o) for client, o in by_client.items()}

@@ -224,6 +224,22 @@ class Risk:
 
 
 @dataclass(frozen=True, slots=True)
+class Places:
+    """Sentences on the clients during a run's partitions."""
+
+    rules: tuple[str, ...] = ()
+    """The rules by which the clients without `at` got their sides."""
+    where: tuple[str, ...] = ()
+    """Where the clients were, for each partition."""
+    remarks: tuple[str, ...] = ()
+    """What limits the partitions, such as a machine that reached all sides."""
+
+    @property
+    def sentences(self) -> tuple[str, ...]:
+        return (*self.rules, *self.where, *self.remarks)
+
+
+@dataclass(frozen=True, slots=True)
 class Verdict:
     """`outcome`: "holds" if every check had the expected outcome, "violated" if one had the opposite, else "unknown"
     (also if nothing was checked, the run did not finish, or the outcome of an `await` is not known). The exit statuses
@@ -258,6 +274,8 @@ class Verdict:
     "control" is `missing`."""
     unused: tuple[Mapping[str, str], ...] = ()
     """The `key`, `name` and `reason` of each mechanism without work. Only the verdicts of earlier releases have any."""
+    places: Places | None = None
+    """Where the clients were, if any asked during a partition."""
 
     @property
     def could_not_start(self) -> bool:

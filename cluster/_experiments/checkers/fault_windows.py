@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from cluster._base.cluster_names import in_world
 from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.options import Option
+from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
 
@@ -37,6 +39,11 @@ def hitting(run: Run) -> list[InjectedFault]:
 def partitions(run: Run) -> list[InjectedFault]:
     """Faults that divided machines into sides."""
     return [s for s in run.strikes if len(s.groups) > 1 and not s.error]
+
+
+def cuts_of(run: Run) -> list[InjectedFault]:
+    """Returns the partitions that let nothing through between their sides."""
+    return [fault for fault in partitions(run) if fault.did("cut")]
 
 
 def counted_windows(run: Run, during: str) -> list[Window]:
@@ -80,17 +87,37 @@ def machine_of(run: Run, name: str) -> str:
     return run.meta.machines.get(name, name)
 
 
+def side_index(run: Run, cut: InjectedFault, operation: Operation) -> int | None:
+    """Returns which of the cut's `groups` the operation's client was with, or None if it was on no side."""
+    if not operation.site:
+        place = cut.place_of(operation.client)
+        return place.side if place else None
+    here = machine_of(run, in_world(cluster_of_client(run, operation.client), operation.site))
+    for index, group in enumerate(cut.groups):
+        if any(machine_of(run, name) == here for name in group):
+            return index
+    return None
+
+
+def _sides_at_start(run: Run, operation: Operation) -> Iterator[tuple[Sequence[str], int]]:
+    """Yields its client's side in each partition during which it began, with the number of that side from 1."""
+    for fault in partitions(run):
+        if fault.since <= operation.start < fault_end(fault, run):
+            if (index := side_index(run, fault, operation)) is not None:
+                yield fault.groups[index], index + 1
+
+
 def side_of(run: Run, operation: Operation) -> str:
     """The side of the partition during which the operation began: "majority" or "minority" of the store's members,
-    "side 1" if no side has a majority, "" without a partition or if the client's site is on no side."""
-    for fault in partitions(run):
-        if not fault.since <= operation.start < fault_end(fault, run):
-            continue
-        here = machine_of(run, operation.site)
-        for number, group in enumerate(fault.groups, start=1):
-            if here in {machine_of(run, name) for name in group}:
-                return _side_name(run, group, number)
-    return ""
+    "side 1" if no side has a majority, "" without a partition or if the client is on no side."""
+    return next((_side_name(run, group, number) for group, number in _sides_at_start(run, operation)), "")
+
+
+def is_on_side(run: Run, operation: Operation, side: str) -> bool:
+    """Returns whether it began on the side with this name. Each side can also be named by its number."""
+    if side in ("majority", "minority"):
+        return side_of(run, operation) == side
+    return side.startswith("side ") and any(side == f"side {number}" for _, number in _sides_at_start(run, operation))
 
 
 def _side_name(run: Run, group: Sequence[str], number: int) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 WORDS: Mapping[str, str] = {
+    "cut-not-met": "no request could have met `{fault}`",
     "side-without-clients": "the partition had no clients {where}",
     "no-read-across-cut": "during `{fault}` no client read a key that another side had tried to write",
     "mechanism-unseen": "another program had the job of {mechanisms}, so it is not known whether that had work",

@@ -14,7 +14,7 @@
     work       Each mechanism that the scenario names had work. Only the verdict rests on that.
 
 A check declares its own in `Check.needs`. `fairness.py` decides on reach, touch and strength, `daemonset_nodes.py` on
-the touch of DaemonSets, `risk.py` and `chances.py` on risk, and `work/` on the last.
+the touch of DaemonSets, `risk.py`, `chances.py` and `unmet_cuts.py` on risk, and `work/` on the last.
 `Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that it declares. So a
 check cannot rest on more than it says. In a federation, each cluster has its own observer and so its own history. The
 other grounds are those of the whole run.
@@ -44,6 +44,7 @@ from cluster._experiments.checkers.partition_sides import Sides, sides_of
 from cluster._experiments.checkers.risk import Exposure
 from cluster._experiments.checkers.stand_ins import StandIn, among, stand_ins, unenforced
 from cluster._experiments.checkers.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
+from cluster._experiments.checkers.unmet_cuts import Cuts
 from cluster._experiments.checkers.work.mechanisms import Mechanisms
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.record import FINAL_MODE
@@ -92,10 +93,11 @@ class Grounds:
 
     def __init__(self, run: Run, misses_expected: bool = False, availability: Sequence[Options] = ()) -> None:
         self.subjects = Subjects(run)
+        self.cuts = Cuts(run, self.subjects)
         self.judged: list[Subject] = []
         """The subject of each check that `judge` has been called for."""
         self.unrisked: list[gaps.Gap] = []
-        """Each thing that the ok of a check of data seems to cover, although it was not at risk."""
+        """Each thing that the ok of a check of operations seems to cover, although it was not at risk."""
         self._exposures: dict[Application | None, Exposure] = {}
         self._sides: dict[tuple[Application | None, bool], Sides | None] = {}
         self._recorded = run
@@ -250,7 +252,7 @@ class Grounds:
         if no_client:  # which may be why a fault had nothing to hit
             return self._unreal(case) or no_client
         if needs.faults and (ok or needs.effect) and self._missed is not None:
-            return Missing("fault", run_validity.missed_entry(self._recorded))
+            return self.missed_entry
         return self._unreal(case)
 
     def _missing_of_ok(self, case: _Case, finding: Finding) -> Missing | None:
@@ -262,9 +264,12 @@ class Grounds:
         if application is None:
             return None
         judges_data = not needs.requests
+        unfair = fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
+        if unfair and unfair.ground == "touch" and needs.requests:  # the same mistake, with a better remedy
+            unfair = self.cuts.missing(application, case.options["site"]) or unfair
         return (
             self._idle_client(case.own, each_kind=judges_data)
-            or fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
+            or unfair
             or self._without_data(case.own if judges_data else ())
         )
 
@@ -274,7 +279,7 @@ class Grounds:
         if case.is_of_data:
             found = self._chances_of_data(case, finding)
         elif case.check.needs.requests and case.check.needs.answers:
-            found = chances.of_requests(self._recorded, case.subject.application, case.options)
+            found = self._chances_of_requests(case)
         if found is None:
             return finding
         if found.missing:
@@ -282,6 +287,16 @@ class Grounds:
         if found.gap:
             self.unrisked.append(found.gap)
         return replace(finding, chances=found.number)
+
+    def _chances_of_requests(self, case: _Case) -> Chances | None:
+        application, site = case.subject.application, case.options["site"]
+        found = chances.of_requests(self._recorded, application, case.options)
+        if application is None or (found is not None and found.missing):
+            return found
+        if missing := self.cuts.missing(application, site):
+            return Chances(0, missing)
+        self.unrisked += self.cuts.gaps(site)
+        return found
 
     def _chances_of_data(self, case: _Case, finding: Finding) -> Chances | None:
         exposure, needs = self.exposure(case.subject.application), case.check.needs
@@ -391,6 +406,15 @@ class Grounds:
         first = min((fault.since for fault in run.strikes), default=-math.inf)
         early = (m for m in run.moments if m.ended_run or (m.time <= first and _is_condition(m)))
         return next((f"{moment.place}: {moment.text}" for moment in early if moment.outcome == "violated"), "")
+
+    @cached_property
+    def missed_entry(self) -> Missing | None:
+        """The first entry of the timeline that hit nothing. For a cut, it says where the clients belong."""
+        if (fault := run_validity.first_missed(self._recorded)) is None:
+            return None
+        return Missing(
+            "fault", "; ".join(filter(None, (run_validity.missed_entry(self._recorded), self.cuts.remedy(fault))))
+        )
 
     @cached_property
     def mechanisms(self) -> Mechanisms:

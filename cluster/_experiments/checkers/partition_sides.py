@@ -1,8 +1,7 @@
 """Finds the sides of a partition on which a subject had clients, and those on which it had none.
 
-A client is on the side of its machine, and without `at` on neither. A client of an application that is on neither side
-counts for the side of each pod that it asked, if its data is judged, or if the side consists of pods, where `at` cannot
-put a client.
+A client is on the side of its machine, and without `at` where the cut has put it (`ClientPlace`). A user's own client
+that is on no side counts for the side of each pod that it asked, if its data is judged.
 """
 
 from __future__ import annotations
@@ -14,7 +13,14 @@ from cluster._base.cluster_names import cluster_of, in_world, split
 from cluster._experiments.checkers.application import Application, without_addons
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
-from cluster._experiments.checkers.fault_windows import STORE_PREFIX, fault_end, machine_of, partitions
+from cluster._experiments.checkers.fault_windows import (
+    STORE_PREFIX,
+    cuts_of,
+    fault_end,
+    machine_of,
+    partitions,
+    side_index,
+)
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.history.effects import Names
 from cluster._experiments.history.members import cluster_of_client
@@ -34,21 +40,21 @@ class Sides:
     def gaps(self) -> tuple[Gap, ...]:
         if not self.unserved:
             return ()
-        where = f"on the side of {_listed(self.unserved)}" if self.served else "on any of its sides"
+        where = f"on the side of {listed_sides(self.unserved)}" if self.served else "on any of its sides"
         return (gap("side-without-clients", where=where),)
 
     @property
     def sentence(self) -> str:
-        return str(self.gaps[0]) if self.unserved else f"the partition had clients at {_listed(self.served)}"
+        return str(self.gaps[0]) if self.unserved else f"the partition had clients at {listed_sides(self.served)}"
 
 
 def sides_of(run: Run, application: Application | None, *, judges_data: bool) -> Sides | None:
     """Returns the sides of the partition that the clients covered best, or None if none divides the subject. Without
     an `application`, that is the control plane."""
-    cuts = [fault for fault in partitions(run) if fault.did("cut")]
+    cuts = cuts_of(run)
     if not cuts:
         return None
-    operations = [o for o in run.operations if _asks_pods(run, o) == (application is not None)]
+    operations = [o for o in run.operations if asks_pods(run, o) == (application is not None)]
     first = None
     for cut in cuts:
         end = fault_end(cut, run)
@@ -74,9 +80,9 @@ def place_of_clients(run: Run, operations: Iterable[Operation]) -> str:
     if not served:
         return "on neither side"
     if None in found:
-        return f"at {_listed(served)} and on neither side"
+        return f"at {listed_sides(served)} and on neither side"
     if len(served) < len(cut.groups):
-        return f"on the side of {_listed(served)}"
+        return f"on the side of {listed_sides(served)}"
     return "on both sides" if len(served) == 2 else "on all sides"
 
 
@@ -91,8 +97,11 @@ def _of_control_plane(run: Run, cut: InjectedFault, operations: Sequence[Operati
     if len(wanted) < 2:
         return None
     sites = {_site(run, o) for o in clients}
-    sites.update(machine_of(run, event.watcher) for event in run.watches)  # a watcher may make no operation
-    served = [side for side in cut.groups if any(machine_of(run, name) in sites for name in side)]
+    watchers = {event.watcher for event in run.watches}  # a watcher may make no operation
+    sites.update(machine_of(run, watcher) for watcher in watchers)
+    places = map(cut.place_of, (*watchers, *(o.client for o in clients)))
+    dealt = {cut.groups[place.side] for place in places if place and place.side is not None}
+    served = [side for side in cut.groups if side in dealt or any(machine_of(run, name) in sites for name in side)]
     return Sides(tuple(served), tuple(side for side in wanted if side not in served))
 
 
@@ -112,9 +121,15 @@ def _of_application(
             continue
         if not contact.address:  # the client runs in that pod
             found.add(side)
-        elif contact.workload in on_neither and (judges_data or side[0].startswith(POD)):
+        elif contact.workload in on_neither and judges_data:
             found.add(side)
-    unserved = (side for side in cut.groups if side in of_pod.values() and side not in found)
+    unserved = [side for side in cut.groups if side in of_pod.values() and side not in found]
+    if not judges_data:
+        # Clients without `at` are meant to be on one side, and `at` can put none on a side of pods.
+        has_at = any(o.site for o in clients)
+        unserved = [side for side in unserved if has_at and not side[0].startswith(POD)]
+    if not found and not unserved:
+        return None
     return Sides(tuple(side for side in cut.groups if side in found), tuple(unserved))
 
 
@@ -128,12 +143,11 @@ def _sides_of_pods(cut: InjectedFault, end: float, application: Application) -> 
 
 
 def side_of_client(run: Run, cut: InjectedFault, operation: Operation) -> Names | None:
-    if operation.site:
-        site = _site(run, operation)
-        return next((side for side in cut.groups if site in (machine_of(run, name) for name in side)), None)
-    # What is isolated loses the connections from outside of the cluster too.
+    if (index := side_index(run, cut, operation)) is not None:
+        return cut.groups[index]
+    # Earlier releases recorded no places. What they isolated lost the connections from outside of the cluster too.
     isolates = cut.targets == cut.groups[0]
-    return cut.groups[1] if isolates and _asks_pods(run, operation) else None
+    return cut.groups[1] if isolates and not operation.site and asks_pods(run, operation) else None
 
 
 def _side_with(cut: InjectedFault, name: str) -> Names | None:
@@ -146,12 +160,13 @@ def _site(run: Run, operation: Operation) -> str:
 
 
 def _one_of_each_site(operations: Iterable[Operation]) -> list[Operation]:
-    return list({(workload_of(o), o.site): o for o in operations}.values())
+    """Clients without a site may each be on another side."""
+    return list({(workload_of(o), o.site or o.client): o for o in operations}.values())
 
 
-def _asks_pods(run: Run, operation: Operation) -> bool:
+def asks_pods(run: Run, operation: Operation) -> bool:
     return operation.asks_service or operation.workload in run.meta.own_clients
 
 
-def _listed(sides: Iterable[Names]) -> str:
+def listed_sides(sides: Iterable[Names]) -> str:
     return " | ".join(some_names([name.removeprefix(POD).removeprefix("default/") for name in side]) for side in sides)

@@ -30,6 +30,7 @@ from cluster._experiments.checkers.checker import (
     Verdict,
     nothing_to_check,
 )
+from cluster._experiments.checkers.client_places import places_of
 from cluster._experiments.checkers.clients import (
     availability,
     latency,
@@ -233,6 +234,8 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     verdict = replace(verdict, gaps=() if verdict.could_not_start else ranked(_gaps(grounds, results)))
     untested = tuple(str(each) for each in verdict.gaps if each.key not in UNTOUCHED)
     losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
+    spared = verdict.outcome == "holds" and run.meta.asks_pods and grounds.cuts.only_of_control_plane
+    verdict = replace(verdict, places=places_of(run, only_control_plane=spared))
     risk = _risk(grounds, results) if verdict.outcome == "holds" else None
     return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses, risk=risk)
 
@@ -350,8 +353,7 @@ def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Missing
     if missing := next(unanswered, grounds.unjudged_clients):
         return missing
     is_unchecked = not any(check_named(r.finding.check).judges_hits for r in results)
-    missed = run_validity.missed_entry(run) if run.meta.complete and is_unchecked else ""
-    return Missing("fault", missed) if missed else None
+    return grounds.missed_entry if run.meta.complete and is_unchecked else None
 
 
 def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Missing | None:

@@ -22,7 +22,7 @@ from cluster._experiments.execution.cordons import OwnCordons, SharedCordons
 from cluster._experiments.execution.custody import Custody
 from cluster._experiments.execution.recordings import Recording
 from cluster._experiments.execution.run_log import MemberLog, RunLog
-from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario
+from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario, Workload
 from cluster._kubernetes.api.meta import revision_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import (
@@ -54,7 +54,8 @@ it."""
 COMMANDS = "client"
 """Machine from which commands such as `get` reach a cluster that is up."""
 CLIENTS = "clients"
-"""Machine of the workload clients for which the scenario names no machine. No fault applies to it either."""
+"""Machine of the workload clients for which the scenario names no machine. No fault names it, but a cut puts each of
+its clients on a side (nemesis/client_sides.py)."""
 API_TIMEOUT = 5.0
 """Timeout, in seconds, of the run's own requests to apiservers."""
 TRACE_INTERVAL = 0.1
@@ -143,6 +144,17 @@ def _tracks_volumes(scenario: Scenario) -> bool:
     return any(map(needs_tracked_volumes, walk_steps(scenario.timeline)))
 
 
+@dataclass(frozen=True, slots=True)
+class UnplacedClient:
+    """A client on no machine of the cluster. `server` is the store member or apiserver that it asks first, under the
+    names of its `cluster`, or "" if it asks pods."""
+
+    name: Address
+    workload: Workload
+    cluster: str
+    server: Address
+
+
 @dataclass(slots=True)
 class RunContext:
     world: World
@@ -186,6 +198,8 @@ class RunContext:
     typed: str = ""
     """The command that injects the faults of this context, as its user has typed it."""
     in_gym_round: bool = False
+    unplaced_clients: list[UnplacedClient] = field(default_factory=list)
+    """The clients that each cut has to put on a side. The hub's context has those of all clusters."""
 
     @property
     def is_shared(self) -> bool:

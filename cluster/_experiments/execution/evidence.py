@@ -25,7 +25,7 @@ from cluster._experiments.history.absences import ENDS, with_absences
 from cluster._experiments.history.effects import ON_DISKS, Direction
 from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
 from cluster._world.container_rules import SYNC_WAYS, why_out_of_reach
-from cluster._world.faults import OUTSIDE, POD
+from cluster._world.faults import POD
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record
 from cluster._world.ruleset import Count, is_traffic
 
@@ -62,14 +62,13 @@ def link_of(row: Sequence[Any]) -> LinkCount:
 
 
 def directions_of(result: ActionResult) -> tuple[Direction, ...]:
-    """Returns the links that the rules of an action name."""
+    """Returns the links that the rules of an action name. Those of clients beside a server follow from its links."""
     found: list[Direction] = []
-    for rule in result.installed.values():
-        if not rule.dst:
+    for id, installed in result.installed.items():
+        if not installed.dst or id in result.client_rules:
             continue
-        src = (*rule.src, OUTSIDE) if "src" in rule.outside else rule.src
-        dst = (*rule.dst, OUTSIDE) if "dst" in rule.outside else rule.dst
-        found += [(src, dst), (dst, src)] if rule.both else [(src, dst)]
+        rule = installed.with_outside()
+        found += [(rule.src, rule.dst), (rule.dst, rule.src)] if rule.both else [(rule.src, rule.dst)]
     return tuple(dict.fromkeys(found))
 
 

@@ -46,6 +46,7 @@ from cluster._experiments.checkers.own_check import masked_finals
 from cluster._experiments.execution.source import source
 from cluster._experiments.history.absences import with_absences
 from cluster._experiments.history.effects import Absence
+from cluster._experiments.history.fault_record import ClientPlace
 from cluster._experiments.history.old_failures import failure_from_words
 from cluster._experiments.history.own_hosts import printed_lines
 from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_failure, read_turns
@@ -329,6 +330,7 @@ def _strike(data: dict[str, Any]) -> InjectedFault:
     if data.get("absences") is not None:
         rest["absences"] = tuple(Absence(**row) for row in data["absences"])
     rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
+    rest["places"] = tuple(ClientPlace(**row) for row in data.get("places", ()))
     rest["passing_rules"] = tuple(data.get("passing_rules", ()))
     rest["objects"] = tuple(map(tuple, data.get("objects", ())))
     losses = None if data.get("losses") is None else tuple(map(VolumeLoss.from_data, data["losses"]))

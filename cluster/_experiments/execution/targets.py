@@ -96,11 +96,11 @@ class TargetResolver:
         """The sides of a partition. `rest` means all machines that no other group names. Only a pod may be on several
         sides, and is then cut off from the others on each of them."""
         self._hosts = await self.context.world.host_statuses()
-        rest = [all(t.included == (TargetTerm("rest"),) for t in group) and bool(group) for group in groups]
+        rest = [is_rest(group) for group in groups]
         named: list[tuple[str, ...]] = []
-        for targets, is_rest in zip(groups, rest, strict=True):
+        for targets, is_open in zip(groups, rest, strict=True):
             earlier = {name for each in named for name in each}
-            given = () if is_rest else targets
+            given = () if is_open else targets
             remembered = drawn if len(named) < 2 else None
             side = await self.resolve(given, rng, "ends", drawn=remembered, avoid=earlier, far_end=bool(earlier))
             self.reject_mirror_pods(side)
@@ -429,6 +429,10 @@ class TargetResolver:
         if upstream_programs(self.context.spec).get(host, "").startswith("kube-"):
             return [self.machine(host).replace("master", "apiserver")]
         return [await self.context.world.latest_peer(host, pattern)]
+
+
+def is_rest(side: Sequence[Target]) -> bool:
+    return bool(side) and all(target.included == (TargetTerm("rest"),) for target in side)
 
 
 def _pod_role(term: TargetTerm) -> str:

@@ -344,6 +344,7 @@ class Timeline:
                 objects=result.objects,
                 planned=step.lasting,
                 directions=directions_of(result),
+                places=result.places,
                 text=result.name if step.name else "",
             )
         )

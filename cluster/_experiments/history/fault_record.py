@@ -41,6 +41,22 @@ class Eviction:
 
 
 @dataclass(frozen=True, slots=True)
+class ClientPlace:
+    """Where a cut has put a client whose workload names no machine. `side` counts the fault's `groups` from 0.
+
+    The client had the links of `beside`, which is a store member or an apiserver of its own cluster, or "outside".
+    `reason` says what has chosen the side: "rest", most of the asked "pods", most "workers", or its "server". If it
+    was left to reach all sides, it has no `side`, and the reason is "own client", "serializable" or "too few"."""
+
+    client: str
+    side: int | None
+    beside: str
+    reason: str
+    in_minority: bool = False
+    """Whether its server was cut off from a majority that other servers had."""
+
+
+@dataclass(frozen=True, slots=True)
 class FaultRecord:
     """The record of one fault. `id`: unique in the run ("s3"). `until`: None if it lasted to the end. `targets`:
     hosts or machines, resolved. `groups`: the sides of a partition. `args`: the action's resolved arguments. `rules`:
@@ -88,3 +104,6 @@ class FaultRecord:
     """What was done, if `name` does not say it: the description of a named entry, or a command as it was typed."""
     passing_rules: tuple[str, ...] = ()
     """The rules besides `rules` that it has installed for a moment, such as the one that restarts a container."""
+    places: tuple[ClientPlace, ...] = ()
+    """The sides of the clients without a machine. The cut has not concerned one that is not listed. Earlier releases
+    listed none."""

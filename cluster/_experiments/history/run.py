@@ -16,8 +16,8 @@ from typing import Any, Literal, Protocol, TypeVar
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.spool import Spooling
 from cluster._experiments.history.effects import Effect, EffectKind, Manner
+from cluster._experiments.history.fault_record import ClientPlace, FaultRecord
 from cluster._experiments.history.fault_record import Eviction as Eviction
-from cluster._experiments.history.fault_record import FaultRecord
 from cluster._experiments.history.fault_record import LinkCount as LinkCount
 from cluster._experiments.history.fault_record import Proof as Proof
 from cluster._experiments.history.fault_table import NATURES, UNKNOWN, Nature
@@ -172,6 +172,14 @@ class InjectedFault(FaultRecord):
     def was(self, manner: Manner) -> bool:
         """Returns whether one of its effects came about in this manner."""
         return any(manner in effect.manners for effect in self.effects)
+
+    @cached_property
+    def _places(self) -> dict[str, ClientPlace]:
+        return {place.client: place for place in self.places}
+
+    def place_of(self, client: str) -> ClientPlace | None:
+        """Returns where it has put a client. The requests of a client that are open together are named CLIENT.N."""
+        return self._places.get(client) or self._places.get(client.rpartition(".")[0])
 
     @property
     def is_one_way(self) -> bool:

@@ -18,6 +18,7 @@ from typing import Any, Literal
 
 from cluster._base.quantiles import quantile
 from cluster._experiments.checkers.clients.requests import Request, interrupted, requests_of
+from cluster._experiments.checkers.fault_windows import side_index
 from cluster._experiments.history.record import Operation, freeze
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.fault_bands import Band, fault_bands
@@ -180,11 +181,13 @@ def availability_rows(run: Run) -> list[AvailabilityRow]:
         for band, groups in layouts:
             if band.since <= request.due < band.until:
                 in_partition = True
-                side = _side(operation.site, groups, run.meta.machines)
+                index = None if operation.site else side_index(run, band.strike, operation)
+                placed = () if index is None else band.strike.groups[index]
+                side = _side(operation.site, groups, run.meta.machines, placed)
                 if operation.workload in run.meta.own_clients:
                     side = _side_of_own_client(operation, groups.get(side))
-                place = (band.strike.id, band.strike.name or band.strike.action, side, operation_label(operation))
-                rows.setdefault(place, []).append(request)
+                key = (band.strike.id, band.strike.name or band.strike.action, side, operation_label(operation))
+                rows.setdefault(key, []).append(request)
         if not in_partition:
             rows.setdefault(("", NO_PARTITION, ALL_CLIENTS, operation_label(operation)), []).append(request)
     order = {band.strike.id: number for number, band in enumerate(cuts)}
@@ -218,8 +221,11 @@ def _side_of_own_client(operation: Operation, group: Sequence[str] | None) -> st
     return some_of(group) if group else " at ".join(filter(None, (operation.client, operation.site)))
 
 
-def _side(site: str, groups: Mapping[str, Sequence[str]], machines: Mapping[str, str]) -> str:
+def _side(site: str, groups: Mapping[str, Sequence[str]], machines: Mapping[str, str], placed: Sequence[str]) -> str:
+    """`placed` is the side on which the partition has put a client without a site."""
     for name, group in groups.items():
+        if placed and group == placed:
+            return name
         if site in group or machines.get(site) in group or (site in ("majority", "minority") and name.startswith(site)):
             return name
     return f"{site}, on neither side" if site else "on neither side"

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from cluster._base.printable import printable
-from cluster._experiments.checkers.checker import Risk, Verdict
+from cluster._experiments.checkers.checker import Places, Risk, Verdict
 from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.numbers import counted
@@ -21,6 +21,7 @@ _LONGEST_FAULT = 160
 _LINES = """{title}
 {faults} {untouched} {pods} {stress} {checks} {finding}
 {measured} {stale} {syncs}
+{places}
 {tasks}
 {unreal}
 {first_gap}
@@ -44,6 +45,7 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "second_gap": second_gap,
         "untouched": [untouched(verdict), "Some application was not touched." if untouched(verdict) else ""],
         "checks": _checks(verdict),
+        "places": _places(verdict.places),
         "title": [title + subject, run.meta.scenario + subject, ""],
         "stress": [next(shortfalls(run), ""), ""],
         "faults": _faults(run),
@@ -91,6 +93,17 @@ def _named(fault: InjectedFault) -> str:
     if len(text) <= _LONGEST_FAULT or len(fault.targets) < 2:
         return f"`{text}`"
     return f"`{fault.action}` on {fault.targets[0]} and {len(fault.targets) - 1} more"
+
+
+def _places(places: Places | None) -> list[str]:
+    """A scenario that has placed all its clients itself needs no reminder of where they were."""
+    if places is None or not (places.rules or places.remarks):
+        return [""]
+    last = "`--details` says where the clients were."
+    if not places.rules:
+        return [" ".join(places.remarks), places.remarks[0], last]
+    where = places.where[0] if len(places.where) == 1 else last
+    return [" ".join([*places.rules, where, *places.remarks]), " ".join([where, *places.remarks[:1]]), last]
 
 
 def _pods(risk: Risk) -> str:

@@ -179,6 +179,7 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
         "untested": verdict.untested,
         "ended_tasks": ended_tasks(run),
         "at_risk": exposure(verdict),
+        "places": verdict.places.sentences if verdict.places else (),
         "controls": control_lines(verdict),
         "control_folders": sorted({each.folder for result in verdict.controls for each in result.runs} - {""}),
         "caveats": verdict.caveats,

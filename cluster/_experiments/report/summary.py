@@ -66,6 +66,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     results = [r for r in verdict.results if r.finding.outcome != "unknown" or not verdict.could_not_start]
     checks = _checks(results, colour)
     rest = [*_faults(run), *(f"  {text}" for text in dict.fromkeys(shortfalls(run)))]
+    rest += [f"  {sentence}" for sentence in verdict.places.sentences] if verdict.places else []
     rest += [*_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict, with_mistakes=False)
     if meta.replay:

@@ -12,7 +12,16 @@ from typing import Any, get_args
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
-from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Risk, Verdict
+from cluster._experiments.checkers.checker import (
+    COULD_NOT_START,
+    About,
+    CheckResult,
+    Finding,
+    Ground,
+    Places,
+    Risk,
+    Verdict,
+)
 from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun
 from cluster._experiments.checkers.gaps import UNTOUCHED, WORDS, gap
 from cluster._experiments.checkers.numbers import counted
@@ -26,7 +35,7 @@ _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision", "chances")
 _SUBJECT = ("subject", "about", "missing", "stand_in")
 _JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
-_OPTIONAL = ("runtime", "caveats", "untested", "gaps", "losses", "controls", "unused", "risk")
+_OPTIONAL = ("runtime", "caveats", "untested", "gaps", "losses", "controls", "unused", "risk", "places")
 _VERDICT = ("format", "outcome", "status", "reason", "checks", "run", *_OPTIONAL, *_SUBJECT)
 _WITHOUT_CONTAINERS = (
     "pods were plain processes, without real images or files of their own (docs/reference/containers.md)"
@@ -36,8 +45,8 @@ _WITHOUT_CONTAINERS = (
 def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
     "runtime" if real pods ran, and "caveats" if something stood in for the real thing. The verdict and each check have
-    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", "gaps", "losses" and "risk",
-    unless these are empty.
+    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", "gaps", "losses", "risk" and
+    "places", unless these are empty.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     optional: dict[str, Any]
@@ -47,6 +56,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
     optional["gaps"] = list(map(asdict, verdict.gaps))
     optional["risk"] = verdict.risk and asdict(verdict.risk)
+    optional["places"] = verdict.places and plain(asdict(verdict.places))
     return {
         "format": FORMAT,
         "outcome": verdict.outcome,
@@ -202,7 +212,13 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
     gaps = _rows(fields, "gaps", lambda row: gap(str(row["key"]), **row["facts"]), place)
     more["gaps"] = tuple(each for each in gaps if each.key in WORDS)  # `untested` has those of other releases too
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
+    more["places"] = _read_places(fields["places"], f"{place}: places") if "places" in fields else None
     return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
+
+
+def _read_places(data: Any, place: str) -> Places:
+    lists = _object(data, place, [each.name for each in fields_of(Places)])
+    return Places(**{name: _texts(sentences) for name, sentences in lists.items()})
 
 
 def _read_risk(data: Any, place: str) -> Risk:

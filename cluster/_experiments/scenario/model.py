@@ -258,7 +258,7 @@ class Workload:
     to a Service).
 
     `clients` of them, each `rate` operations a second; `keys`: over so many keys; `reads`: read mode of the store;
-    `at`: machines on which they sit (one after the other; empty: a machine of their own that no fault names);
+    `at`: machines on which they sit (one after the other; empty: none, and each cut gives them a side);
     `options`: of that type. With `client`, a program performs the operations, and Capstan's store is not used."""
 
     place: str

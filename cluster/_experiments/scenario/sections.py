@@ -170,7 +170,7 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     "keys": FieldSpec("integer", "number of keys", Workload("", "").keys, most=10**9),
     "reads": FieldSpec("word", "read mode of the store", Workload("", "").reads, choices=READS),
     "at": FieldSpec(
-        "targets", "machines on which the clients run; default: one of their own that no fault reaches", ()
+        "targets", "machines on which the clients run, or `every side`; default: none of the cluster's", ()
     ),
     "timeout": FieldSpec("duration", "how long a client waits for an answer", Workload("", "").timeout),
     "options": FieldSpec("mapping", "options of the type", {}),

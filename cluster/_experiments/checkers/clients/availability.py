@@ -20,6 +20,7 @@ from cluster._experiments.checkers.clients.requests import (
     Silence,
     answers,
     by_group,
+    dealt_to_minority,
     format_answers,
     interrupted,
     longest_silence,
@@ -27,12 +28,18 @@ from cluster._experiments.checkers.clients.requests import (
     requests_of,
     workload_of,
 )
-from cluster._experiments.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, side_of
+from cluster._experiments.checkers.fault_windows import (
+    DURING_OPTION,
+    counted_windows,
+    in_any_window,
+    is_on_side,
+    side_of,
+)
 from cluster._experiments.checkers.numbers import apart, counted, percent
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.own_clients import report_of
 from cluster._experiments.checkers.partition_sides import place_of_clients
-from cluster._experiments.history.record import OUTCOMES
+from cluster._experiments.history.record import OUTCOMES, Operation
 from cluster._experiments.history.run import Run
 
 
@@ -62,8 +69,12 @@ def count_requests(run: Run, requests: Iterable[Request]) -> list[OperationCount
 
 def _side(run: Run, request: Request) -> str:
     """Returns the side on which its client was when it was due."""
+    return side_of(run, _when_due(run, request))
+
+
+def _when_due(run: Run, request: Request) -> Operation:
     o = request.operation
-    return side_of(run, replace(o, start=request.due) if o.turns and run.strikes else o)
+    return replace(o, start=request.due) if o.turns and run.strikes else o
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +82,7 @@ class _Measurement:
     """The requests that count, the shares of their outcomes, and which limits those break.
 
     `late` answers came when the fault was over, `left_out` requests were interrupted, and the options have passed over
-    those that are `not_chosen`."""
+    those that are `not_chosen`. Those `in_minority` are of clients that a cut has put there."""
 
     requests: Sequence[Request]
     answered: float
@@ -81,6 +92,7 @@ class _Measurement:
     late: int
     left_out: int
     not_chosen: int
+    in_minority: int
     too_few: bool
     too_many: bool
     too_long: bool
@@ -97,6 +109,8 @@ def _check_availability(run: Run, options: Options) -> Finding:
         sentences.append(_silence(found))
     if found.not_chosen:  # the summary is long already, and the scenario itself has asked for this
         sentences.append(f"left out: {LeftOut.NOT_CHOSEN.describe(found.not_chosen)}")
+    if found.in_minority:
+        summary += f"; left out: {LeftOut.IN_MINORITY.describe(found.in_minority)}"
     finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
     if all(options[limit] is None for limit in ("atLeast", "atMost", "within")):
         return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set")
@@ -110,6 +124,9 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
     matching = [r for r in due if of_these_clients(run, r, options)]
     left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
     matching = [r for r in matching if r.number not in unfinished]
+    dealt = set() if options["site"] else dealt_to_minority(run)
+    in_minority = sum(r.number in dealt and in_any_window(r.due, chosen) for r in matching)
+    matching = [r for r in matching if r.number not in dealt]
     requests = [r for r in matching if in_any_window(r.due, chosen)]
     if not requests:
         return None
@@ -126,7 +143,8 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
         silence,
         late,
         len(left_out),
-        sum(r.number not in unfinished for r in due) - len(requests),
+        sum(r.number not in unfinished for r in due) - len(requests) - in_minority,
+        in_minority,
         too_few=least is not None and answered < least,
         too_many=most is not None and (counts["ok"] - late) / len(requests) > most,
         too_long=within is not None and silence.seconds > within,
@@ -161,7 +179,7 @@ def _counted_requests(run: Run, found: _Measurement, options: Options) -> str:
     if site in ("majority", "minority"):
         return f"{text} in the {site}"
     if site:
-        return f"{text} at {site}"
+        return f"{text} {'on' if site.startswith('side ') else 'at'} {site}"
     return f"{text} {place_of_clients(run, operations)}" if options["during"] == "partition" else text
 
 
@@ -206,7 +224,7 @@ def of_these_clients(run: Run, request: Request, options: Options) -> bool:
     o, workload, site = request.operation, options["workload"], options["site"]
     if options["kind"] not in ("", o.function) or options["mode"] not in ("", o.mode):
         return False
-    at_site = not site or fnmatchcase(o.site, site) or _side(run, request) == site
+    at_site = not site or fnmatchcase(o.site, site) or is_on_side(run, _when_due(run, request), site)
     return at_site and (not workload or workload_of(o) == workload)
 
 
@@ -220,6 +238,7 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
         for group, found in groups.items()
         if several or found[0].operation.asks_service
     ]
+    sentences += _by_side(run, [r for r in requests if r.operation.asks_service])
     sentences += map(_describe_counts, count_requests(run, (r for r in requests if not r.operation.asks_service)))
     if waited := len(requests) - len({r.number for r in requests}):
         text = f"a client that still waited for an answer could not send {counted(waited, 'request')}"
@@ -231,6 +250,17 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
     if left_out:
         sentences.append(f"left out: {counted(left_out, 'operation')} still open at the end of the run or the client")
     return sentences
+
+
+def _by_side(run: Run, requests: Sequence[Request]) -> list[str]:
+    """Returns a sentence on each side of a partition, if several have had requests to Services."""
+    outcomes: dict[str, list[str]] = {}
+    for request in requests:
+        if side := _side(run, request):
+            outcomes.setdefault(side, []).append(request.outcome)
+    if len(outcomes) < 2:
+        return []
+    return [f"{side}: {found.count('ok')} of {len(found)} answered" for side, found in sorted(outcomes.items())]
 
 
 def _describe_counts(counts: OperationCounts) -> str:
@@ -249,7 +279,9 @@ def _explain(error: str) -> str:
 CLIENT_OPTIONS: Mapping[str, Option] = {
     "workload": Option("text", "count only this workload (its name, or its type if it has none)", ""),
     "site": Option(
-        "text", "count only clients at this site (a pattern), or on this side of a partition: majority, minority", ""
+        "text",
+        "count only clients at this site (a pattern), or on this side of a partition: majority, minority, side N",
+        "",
     ),
     "kind": Option("word", "count only operations of this kind", ""),
     "mode": Option("word", "count only reads of this mode", ""),

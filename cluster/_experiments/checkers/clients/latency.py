@@ -9,7 +9,13 @@ from cluster._base.quantiles import percentile
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.availability import CLIENT_OPTIONS, of_these_clients
 from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
-from cluster._experiments.checkers.clients.requests import Request, interrupted, matching_operations, requests_of
+from cluster._experiments.checkers.clients.requests import (
+    Request,
+    dealt_to_minority,
+    interrupted,
+    matching_operations,
+    requests_of,
+)
 from cluster._experiments.checkers.fault_windows import counted_windows, in_any_window
 from cluster._experiments.checkers.numbers import apart
 from cluster._experiments.checkers.options import Option, Options
@@ -32,9 +38,12 @@ def _check_latency(run: Run, options: Options) -> Finding:
     chosen = counted_windows(run, options["during"])
     due = list(requests_of(run.operations, interrupted(run)))
     requests = [r for r in due if in_any_window(r.due, chosen) and of_these_clients(run, r, options)]
+    reasons = [LeftOut.NOT_CHOSEN] * (len(due) - len(requests))
+    dealt = set() if options["site"] else dealt_to_minority(run)
+    reasons += [LeftOut.IN_MINORITY for r in requests if r.number in dealt]
+    requests = [r for r in requests if r.number not in dealt]
     finding = _judge_latency(run, requests, options)
-    not_chosen, failed = len(due) - len(requests), len(requests) - finding.looked_at
-    return with_left_out(finding, [LeftOut.NOT_CHOSEN] * not_chosen + [LeftOut.REFUSED] * failed)
+    return with_left_out(finding, reasons + [LeftOut.REFUSED] * (len(requests) - finding.looked_at))
 
 
 def _judge_latency(run: Run, requests: Sequence[Request], options: Options) -> Finding:

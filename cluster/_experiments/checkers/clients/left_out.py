@@ -20,6 +20,7 @@ class LeftOut(Enum):
     OTHER_MODE = ("read", "of other modes")
     OTHER_READ = ("read", "of other modes, sites or times")
     NOT_CHOSEN = ("request", "of other clients, kinds or times")
+    IN_MINORITY = ("request", "of clients without `at` in the minority")
     SERIALIZABLE = ("serializable read", "that may be stale")
     SUPERSEDED = ("final read", "that a later one replaced")
     DISPUTED = ("final read", "on which the readers disagree")

@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from cluster._experiments.checkers.fault_windows import Window
+from cluster._experiments.checkers.fault_windows import Window, cuts_of, fault_end
 from cluster._experiments.checkers.numbers import duration
 from cluster._experiments.history.record import CLIENT_OFF, FINAL_MODE, NEVER, Operation, Outcome
 from cluster._experiments.history.run import Run
@@ -68,6 +68,22 @@ def interrupted(run: Run) -> set[int]:
     slowest = max((o.end - o.start for o in run.operations if o.outcome == "ok"), default=0.0)
     since = run.meta.phases["timeline"][1] - slowest
     return found | {n for n, o in enumerate(run.operations) if o.end == NEVER and not o.error and o.start >= since}
+
+
+def dealt_to_minority(run: Run) -> set[int]:
+    """Returns the numbers of the operations that a client without `at` made while a cut had put it in the minority,
+    and until its connections had recovered.
+
+    It is there to find wrong answers, and not at the scenario's wish, so its failures are no lack of availability."""
+    found: set[int] = set()
+    for cut in cuts_of(run):
+        clients, end = {place.client for place in cut.places if place.in_minority}, fault_end(cut, run)
+        for number, o in enumerate(run.operations if clients else ()):
+            if o.client in clients and (o.end == NEVER and not o.failure or _waited_until(o) > cut.since):
+                found.add(number)
+                if o.outcome == "ok" and o.start > end:
+                    clients.remove(o.client)
+    return found
 
 
 def workload_of(operation: Operation) -> str:

@@ -17,7 +17,7 @@ from cluster._base.quantiles import percentile
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
 from cluster._experiments.checkers.clients.sessions import written_value
-from cluster._experiments.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, side_of
+from cluster._experiments.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, is_on_side
 from cluster._experiments.checkers.numbers import apart, percent
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
@@ -165,7 +165,7 @@ def _judge_staleness(run: Run, counted: Sequence[ReadStaleness], options: Option
 
 def _counts(run: Run, o: Operation, options: Options, chosen: Sequence[tuple[float, float]]) -> bool:
     site = options["site"]
-    at_site = not site or fnmatchcase(o.site, site) or side_of(run, o) == site
+    at_site = not site or fnmatchcase(o.site, site) or is_on_side(run, o, site)
     return at_site and (not options["mode"] or o.mode == options["mode"]) and in_any_window(o.start, chosen)
 
 

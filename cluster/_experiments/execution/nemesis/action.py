@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from cluster._experiments.execution.observer import Observer
     from cluster._experiments.execution.targets import Drawn, TargetKind, TargetResolver
     from cluster._experiments.history.effects import Absence
+    from cluster._experiments.history.fault_record import ClientPlace
     from cluster._experiments.history.run import Eviction
     from cluster._world.power import VolumeLoss
 
@@ -70,6 +71,9 @@ class ActionResult:
     """The time of the run from which its `for` counts, if that is later than its beginning."""
     wipes: bool = False
     """Whether the hosts come back with empty disks."""
+    places: tuple[ClientPlace, ...] = ()
+    client_rules: tuple[str, ...] = ()
+    """The sides on which a cut has put the clients without a machine, and those of its `rules` that are for them."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
     id: str = field(default="", init=False, compare=False)
     """The ID under which a running cluster lists a fault that is more than its rules."""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import in_world, split
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution.context import CLIENTS, RunContext, gather_all
+from cluster._experiments.execution.context import CLIENTS, RunContext, UnplacedClient, gather_all
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType, object_name, plain_name
@@ -20,6 +20,7 @@ from cluster._experiments.scenario.limits import MAX_CLIENTS, MAX_OWN_CLIENTS
 from cluster._experiments.scenario.model import COMMAND, Workload
 from cluster._experiments.scenario.target import EVERY_SIDE
 from cluster._kubernetes.api.federation.names import imported_service
+from cluster._kubernetes.topology import apiservers
 from cluster._world.host import Address
 
 if TYPE_CHECKING:
@@ -104,8 +105,25 @@ class WorkloadRunner:
             self._note_machine(client.workload, client.name, client.site or CLIENTS)  # those in pods
             if client.workload.generator is not None and client.number == 0:
                 await self._start_generator(client)
+        self.context.unplaced_clients = self._unplaced()
         self.context.on_power.append(self._follow_power)
         self._follow_power()
+
+    def _unplaced(self) -> list[UnplacedClient]:
+        """Returns the clients that a cut has to put on a side."""
+        found = []
+        for client, type in self._clients:
+            workload, context = client.workload, client.context
+            if client.site:
+                continue
+            if type.asks_pods:
+                server = ""
+            elif type.needs == "cluster":
+                server = apiservers(context.spec, client.number)[0]
+            else:
+                server = client.nearest_member() or ""
+            found.append(UnplacedClient(client.name, workload, context.cluster, server))
+        return found
 
     def _note_machine(self, workload: Workload, name: Address, machine: str) -> None:
         if workload.cluster:

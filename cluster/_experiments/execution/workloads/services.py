@@ -23,6 +23,7 @@ from cluster._experiments.execution.workloads.computed import ComputedNetwork
 from cluster._experiments.execution.workloads.http_backends import service_behind
 from cluster._experiments.execution.workloads.http_request import OUR_LIMITS, Network, failure, timed_out
 from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
+from cluster._experiments.scenario.model import Workload
 from cluster._experiments.scenario.semantics import walk_steps
 from cluster._kubernetes.api.federation.names import CLUSTERSET_DOMAIN, IMPORTED_SERVICE, imported_service
 from cluster._kubernetes.api.meta import key_of, labels_of, name_of
@@ -151,13 +152,20 @@ async def _wait_for_route(client: WorkloadClient, target: ServiceTarget, address
                 await asyncio.sleep(0.02)
 
 
+def dialled_service(workload: Workload, service: str = "") -> tuple[str, str]:
+    """Returns the namespace and the name of the Service to which the clients connect."""
+    if workload.options.get("host"):
+        return INGRESS
+    return str(workload.options.get("namespace", "default")), service or str(workload.options.get("service", "nginx"))
+
+
 async def find_target(client: WorkloadClient, api: Any, service: str) -> ServiceTarget:
     """Returns the target that all clients of the workload share."""
     if (known := client.shared.get(service)) is not None:
         assert isinstance(known, ServiceTarget)
         return known
     host, path = str(client.option("host", "")), str(client.option("path", "/"))
-    namespace, name = INGRESS if host else (str(client.option("namespace", "default")), service)
+    namespace, name = dialled_service(client.workload, service)
     imported = imported_service(name, namespace)
     namespace, name = imported or (namespace, name)
     behind = f"{namespace}/{name}"

@@ -31,7 +31,7 @@ def gaps(verdict, key):
 @pytest.mark.parametrize(
     ("at", "place", "sides"),
     [
-        ("", "on neither side", "no clients on any of its sides"),
+        ("reads: serializable", "on neither side", "no clients on any of its sides"),
         ("at: master-1", "on the side of master-1 and master-2", "no clients on the side of master-0"),
         ("at: masters", "on both sides", "clients at master-0 | master-1 and master-2"),
     ],

@@ -1,0 +1,211 @@
+"""Puts the clients whose workload names no machine on a side of a cut, and adds what makes the network treat them so.
+
+Such a client is on no machine that a rule names, so by itself it would reach all sides and see no cut at all. Each is
+therefore put *beside* one host, machine or pod of a side, and loses exactly the links that this one loses. So rings,
+bridges and cuts of one direction need no cases of their own.
+
+    clients of pods    All are beside the side of `rest`. Without that, they are beside the side with most of the pods
+                       that they ask, if sides are pods, and else beside the side with most workers. The data path
+                       knows them all as OUTSIDE.
+    clients of the     Each is beside the member or apiserver that it asks first, so that a workload is dealt out over
+    store or the API   the sides. One that stayed with the majority could find no stale read and no second leader.
+
+With `master-0 | rest`, register-client-0 thus reaches only store-0, and register-client-1 only store-1 and store-2.
+
+Some clients can find a wrong answer only by asking several sides, and are left to reach them all: a user's own
+program, which follows its database's failover, a client with serializable reads, which reads at one member and writes
+at another, and the clients of a workload that would have none left with the majority.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from cluster._base.cluster_names import cluster_of, in_world, seen_from, split
+from cluster._experiments.execution.context import UnplacedClient
+from cluster._experiments.execution.nemesis.action import ActionContext
+from cluster._experiments.history.effects import Names
+from cluster._experiments.history.fault_record import ClientPlace
+from cluster._experiments.scenario.model import Workload
+from cluster._kubernetes.api.meta import key_of, labels_of
+from cluster._world.faults import OUTSIDE, POD, Link, Rule
+
+
+@dataclass(slots=True)
+class CutWithClients:
+    """The `rules` of a cut, which now cover OUTSIDE, and the `client_rules` for the clients of the store or the API."""
+
+    rules: list[Rule]
+    client_rules: list[Rule] = field(default_factory=list)
+    places: list[ClientPlace] = field(default_factory=list)
+
+
+async def with_clients(
+    act: ActionContext, groups: Sequence[Names], rules: Sequence[Rule], rest: int | None
+) -> CutWithClients:
+    """Returns the cut with the run's clients on its sides. `rest` is the side that stands for all others, if any."""
+    cut, clients = CutWithClients(list(rules)), act.context.hub.unplaced_clients
+    if not rules or not groups:
+        return cut
+    of_pods = [client for client in clients if not client.server]
+    if rest is not None and any(rule.outside for rule in rules):  # an isolation covers OUTSIDE by itself
+        cut.places += [ClientPlace(client.name, rest, OUTSIDE, "rest") for client in of_pods]
+    else:
+        for context in act.context.hub.clusters():
+            own = [client for client in of_pods if client.cluster == context.cluster]
+            await _place_outside(act, cut, groups, rest, context.cluster, own)
+    dealt = [client for client in clients if client.server]
+    if dealt and not rules[0].kinds:  # a cut of some kinds of messages is aimed at a protocol between servers
+        statuses = await act.context.world.host_statuses()
+        machines = {host: status.machine for host, status in statuses.items()}
+        _deal_out(cut, groups, rules, dealt, machines, act.context.cluster)
+    return cut
+
+
+# ── clients of pods ──────────────────────────────────────────────────────────────────────────────────────────
+
+
+async def _place_outside(
+    act: ActionContext,
+    cut: CutWithClients,
+    groups: Sequence[Names],
+    rest: int | None,
+    cluster: str,
+    clients: Sequence[UnplacedClient],
+) -> None:
+    """Places the clients of one cluster's pods. Only that cluster's part of each side counts for them."""
+    if any(client.workload.client is not None for client in clients):
+        # The data path cannot tell the other clients from the user's own.
+        cut.places += [ClientPlace(client.name, None, "", "own client") for client in clients]
+        return
+    viewer = act.context.cluster
+    own = {name for group in groups for name in group if cluster_of(in_world(viewer, name)) == cluster}
+    sides = [tuple(name for name in group if name in own) for group in groups]
+    has_pods = any(name.startswith(POD) for name in own)
+    asked = await _pods_asked(act, [client.workload for client in clients]) if has_pods else set()
+    if rest is not None and sides[rest]:
+        side, reason = rest, "rest"
+    elif not asked.isdisjoint(own):
+        side, reason = _fullest(sides, asked), "pods"
+    elif own and (not has_pods or any(map(_is_worker, own))):
+        side, reason = _fullest(sides, asked), "workers"
+    else:
+        return
+    elsewhere = {name for number, other in enumerate(sides) if number != side for name in other}
+    beside = min(sides[side], key=lambda name: (name in elsewhere, name not in asked))
+    master_nodes = act.context.hub.in_cluster(cluster).spec.master_nodes
+    serving = {name for name in own if _may_serve(name, master_nodes=master_nodes)}
+    cut.rules = [covering for rule in cut.rules for covering in _with_outside(rule, beside, own, serving)]
+    cut.places += [ClientPlace(client.name, side, OUTSIDE, reason) for client in clients]
+
+
+def _fullest(sides: Sequence[Names], asked: Collection[str]) -> int:
+    """Returns the side with most of the asked pods, then with most workers, then with most names, and then the last."""
+
+    def size(number: int) -> tuple[int, ...]:
+        side = sides[number]
+        return sum(name in asked for name in side), sum(map(_is_worker, side)), len(side), number
+
+    return max(range(len(sides)), key=size)
+
+
+def _with_outside(rule: Rule, beside: str, own: Collection[str], serving: Collection[str]) -> Iterator[Rule]:
+    """Yields the rules that also cut OUTSIDE off from what this one cuts `beside` off from, among the `own` names."""
+    far_from = {"src": rule.dst if beside in rule.src else (), "dst": rule.src if beside in rule.dst else ()}
+    marked = rule
+    for end, others in far_from.items():
+        far = tuple(name for name in others if name in own and name != beside)
+        if not any(name in serving for name in far):
+            continue
+        if far == others:
+            marked = replace(marked, outside=(*marked.outside, f"with-{end}"))
+        elif end == "src":
+            yield replace(rule, src=(OUTSIDE,), dst=far, outside=())
+        else:
+            yield replace(rule, src=far, dst=(OUTSIDE,), outside=())
+    yield marked
+
+
+async def _pods_asked(act: ActionContext, workloads: Sequence[Workload]) -> set[str]:
+    """Returns the pods behind the Services to which the clients of these workloads connect, as rules name them."""
+    from cluster._experiments.execution.workloads.services import dialled_service  # a slow import that commands avoid
+
+    found: set[str] = set()
+    for namespace, name in {dialled_service(workload) for workload in workloads if workload.asks_service}:
+        await act.observer.load("Service")
+        service = act.observer.object("Service", name, namespace) or {}
+        if selector := service.get("spec", {}).get("selector"):
+            pods = act.observer.objects("Pod", namespace)
+            found.update(POD + key_of(pod) for pod in pods if selector.items() <= labels_of(pod).items())
+    return found
+
+
+def _is_worker(name: str) -> bool:
+    return split(name)[1].startswith("worker-")
+
+
+def _may_serve(name: str, *, master_nodes: bool) -> bool:
+    """Returns whether a connection to a Service may lead to what a side names."""
+    return name.startswith(POD) or _is_worker(name) or (master_nodes and split(name)[1].startswith("master-"))
+
+
+# ── clients of the store and of the API ──────────────────────────────────────────────────────────────────────
+
+
+def _deal_out(
+    cut: CutWithClients,
+    groups: Sequence[Names],
+    rules: Sequence[Rule],
+    clients: Sequence[UnplacedClient],
+    machines: Mapping[str, str],
+    viewer: str,
+) -> None:
+    """Puts each client beside its server. `machines` has the machine of each host, as the cluster `viewer` names it."""
+
+    def is_lost(sender: str, receiver: str) -> bool:
+        link = Link(sender, machines[sender], receiver, machines[receiver])
+        return sender != receiver and any(rule.matches_link(link) for rule in rules)
+
+    def peers_of(server: str) -> list[str]:
+        return [host for host in machines if host.rpartition("-")[0] == server.rpartition("-")[0]]
+
+    def has_majority(server: str) -> bool:
+        peers = peers_of(server)
+        return 2 * sum(not is_lost(server, peer) and not is_lost(peer, server) for peer in peers) > len(peers)
+
+    by_workload: dict[int, dict[str, list[UnplacedClient]]] = {}
+    for client in clients:
+        server = seen_from(viewer, in_world(client.cluster, client.server))
+        if server in machines:  # or else it has left the store
+            by_workload.setdefault(id(client.workload), {}).setdefault(server, []).append(client)
+    for by_server in by_workload.values():
+        own = [client for beside in by_server.values() for client in beside]
+        has_quorum = any(map(has_majority, peers_of(next(iter(by_server)))))
+        if own[0].workload.reads == "serializable":
+            cut.places += [ClientPlace(client.name, None, "", "serializable") for client in own]
+            continue
+        if has_quorum and not any(map(has_majority, by_server)):  # nobody would write what the minority misses
+            cut.places += [ClientPlace(client.name, None, "", "too few") for client in own]
+            continue
+        for server, beside in by_server.items():
+            side = _side_with(groups, server, machines[server])
+            if side is None:
+                continue
+            hosts = tuple(seen_from(viewer, in_world(client.cluster, client.name)) for client in beside)
+            unreached = tuple(peer for peer in peers_of(server) if is_lost(server, peer))
+            unheard = tuple(peer for peer in peers_of(server) if is_lost(peer, server))
+            for senders, receivers in ((hosts, unreached), (unheard, hosts)):
+                if senders and receivers:
+                    cut.client_rules.append(replace(rules[0], src=senders, dst=receivers, both=False, outside=()))
+            in_minority = has_quorum and not has_majority(server)
+            cut.places += [ClientPlace(client.name, side, client.server, "server", in_minority) for client in beside]
+
+
+def _side_with(groups: Sequence[Names], host: str, machine: str) -> int | None:
+    """An isolated host is on its own side, although the other one has its machine."""
+    for name in (host, machine):
+        for number, group in enumerate(groups):
+            if name in group:
+                return number
+    return None
