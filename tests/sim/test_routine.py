@@ -130,7 +130,6 @@ def test_a_stream_without_keep_alives_still_notices_a_fault(fault, said):
     [
         ({"nemesis": "all"}, "a hunt"),
         ({"worlds": ["proc"]}, "real processes"),
-        ({"cluster": {"masters": 3}}, "more than one master"),
         ({"checks": [CHECKS_OF_LEASES[0]]}, "the check"),
         ({"timeline": [{"await": "lease kube-scheduler changed hands"}]}, "the condition"),
     ],
@@ -140,10 +139,11 @@ def test_what_needs_the_routine_is_refused(fields, said):
         scenario(**fields)
 
 
-def test_the_remedy_for_several_masters_is_one_master():
-    with pytest.raises(UsageError) as refused:
-        scenario({"masters": 3})
-    assert refused.value.remedy == "cluster.masters: 1"
+@pytest.mark.slow
+def test_a_leader_with_standbys_goes_on_renewing_its_lease():
+    unchanged = {"await": "leader:controller-manager changed", "expect": "never", "within": "20s"}
+    run = simulate(scenario({"masters": 3, "workers": 1, "profile": "kubernetes"}, timeline=[unchanged]), 0)
+    assert [moment.outcome for moment in run.moments if moment.role == "await"] == ["ok"]
 
 
 def test_a_written_scenario_keeps_the_setting_and_stays_in_the_simulator():

@@ -125,7 +125,7 @@ class Observer:
             self._informers[kind] = RecordingInformer(client, kind, context.log, OBSERVER, self.cache, store)
             self.cache.on_change(kind, partial(self._on_event, kind))
         self._watch()
-        if not client.rpc.host.routine.may_be_skipped:  # there is no other apiserver to turn to then
+        if context.spec.masters > 1 or not client.rpc.host.routine.may_be_skipped:  # a lone master may skip renewals
             self._watchdog = asyncio.get_running_loop().create_task(self._keep_up())
         for name in context.member_names:
             await self.in_cluster(name).start(whole_history)
@@ -158,7 +158,7 @@ class Observer:
         if not self._informers or self.context.log.now() - self._last_event < QUIET:
             return False
         client = await self.context.client()
-        if client.rpc.host.routine.with_peer(client.server).is_skipping():
+        if self.context.spec.masters == 1 and client.rpc.host.routine.with_peer(client.server).is_skipping():
             return False
         try:
             listed = await client.with_timeout(PROBE_TIMEOUT).list("Lease", "kube-system")

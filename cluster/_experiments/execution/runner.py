@@ -158,7 +158,7 @@ class Runner:
         if self.context.environment.spec is None:
             if self.scenario.shape.skip_routine:
                 assert isinstance(self.world, SimWorld)
-                self.world.skip_routine()
+                self.world.skip_routine(has_standbys=self.scenario.shape.masters > 1)
             await cluster_setup.boot(self.context)
         else:
             self.context.initial_states = {name: s.state for name, s in (await self.world.host_statuses()).items()}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from cluster._base.timers import excess
+from cluster._base.timers import ELECTION, HEARTBEAT, excess
 from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
 from cluster._experiments.scenario.model import Condition, Scenario, Step
 
@@ -19,10 +19,7 @@ def refusals(
     """Returns each problem with its remedy."""
     if not scenario.shape.skip_routine:
         return []
-    found = [(what, _REMEDY) for what in _obstacles(scenario, world, steps, conditions)]
-    if scenario.shape.masters > 1:
-        found.append(("more than one master", "cluster.masters: 1"))
-    return [(f"skipRoutine cannot go with {what}", remedy) for what, remedy in found]
+    return [(f"skipRoutine cannot go with {what}", _REMEDY) for what in _obstacles(scenario, world, steps, conditions)]
 
 
 def _obstacles(scenario: Scenario, world: str, steps: Iterable[Step], conditions: Iterable[Condition]) -> Iterator[str]:
@@ -35,8 +32,9 @@ def _obstacles(scenario: Scenario, world: str, steps: Iterable[Step], conditions
     if scenario.shape.members:
         yield "a federation"
     # The routine goes on for a fixed time after a fault, which outlasts only timers up to Kubernetes' own.
+    # The members of the store never skip their heartbeats, so their pace does not matter.
     timers = scenario.shape.timers
-    longer = (name for name in timers if excess("kubernetes", timers, {name: 1}))
+    longer = (name for name in timers if name not in (HEARTBEAT, ELECTION) and excess("kubernetes", timers, {name: 1}))
     yield from (f"a {name} longer than Kubernetes' own" for name in longer)
     yield from (f"the check {each.check}" for each in scenario.checks if each.check in CHECKS_OF_LEASES)
     for step in steps:

@@ -22,10 +22,11 @@ RECOVERY = 30.0
 
 
 class RoutineTimers:
-    """The timers of one world."""
+    """The timers of one world. One that `has_standbys` has several masters."""
 
-    def __init__(self, network: SimNetwork) -> None:
+    def __init__(self, network: SimNetwork, *, has_standbys: bool = False) -> None:
         self.network = network
+        self.has_standbys = has_standbys
         self._timers: dict[tuple[Address, ...], _SkippingTimer] = {}
 
     def among(self, hosts: Sequence[Address]) -> RoutineTimer:
@@ -64,6 +65,8 @@ class SkippedRoutine(Routine):
         return self._timers.among((self._host.name, peer))
 
     def on_machine(self) -> RoutineTimer:
+        if self._timers.has_standbys:  # a standby would take the Lease of a leader that skips its renewals
+            return super().on_machine()
         hosts = (each for each in self._timers.network.hosts.values() if each.machine is self._host.machine)
         return self._timers.among([each.name for each in hosts if not each.is_client])
 

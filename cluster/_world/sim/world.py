@@ -89,9 +89,9 @@ class SimWorld:
         self._user = Client()
         self.held = HeldFaults(self._as_machines())
 
-    def skip_routine(self) -> None:
+    def skip_routine(self, *, has_standbys: bool = False) -> None:
         """Lets the hosts skip periodic work that no fault concerns (routine.py). Call it before the first starts."""
-        self._routine = RoutineTimers(self.network)
+        self._routine = RoutineTimers(self.network, has_standbys=has_standbys)
 
     def __enter__(self) -> SimWorld:
         self._collecting = gc.isenabled()
