@@ -39,6 +39,7 @@ nav:
       - Comparison: start/comparison.md
   - Guides:
       - Does my application survive?: guides/survive.md
+      - What does a partition cost my application?: guides/partitions.md
       - Run your application: guides/run-your-application.md
       - Break a running cluster: guides/faults.md
       - Ask why: guides/why.md
@@ -77,6 +78,7 @@ nav:
           - reference/survive-causes.md
           - reference/survive-daemonsets.md
           - reference/survive-gate.md
+          - reference/cap.md
           - reference/python.md
           - reference/ui.md
       - Scenarios:

@@ -61,8 +61,9 @@ def _sampled(requests: Sequence[Request], since: float, until: float) -> Iterato
     ordered = sorted(request for request in requests if since <= request.due < until)
     rows = [list(row) for _, row in groupby(ordered, lambda request: bool(request.failure))]
     parts: list[list[Request]] = []
-    for is_long, alike in groupby(rows, lambda row: len(row) >= _STREAK):
-        parts += list(alike) if is_long else [[request for row in alike for request in row]]
+    for is_long, group in groupby(rows, lambda row: len(row) >= _STREAK):
+        alike = list(group)
+        parts += alike if is_long else [[request for row in alike for request in row]]
     for part, following in pairwise([*parts, ordered[-1:]]):
         share = sum(not request.failure for request in part) / len(part)
         yield Phase(part[0].due, following[0].due, round(share, 3))

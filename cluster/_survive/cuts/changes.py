@@ -71,6 +71,6 @@ class _Attempt:
             return "works" if is_ready(workload) in self._held else "stalls"
         # The replacement of a pod that was evicted meanwhile is not the further pod.
         pods = self._pods.get(workload.ref, [])
-        added = sum(pod.born >= since and pod.ready_since < self._healed for pod in pods)
-        evicted = sum(since <= pod.deleted < self._healed for pod in pods)
+        added = sum(began < pod.ready_since < self._healed for pod in pods)
+        evicted = sum(began < pod.deleted < self._healed for pod in pods)
         return "works" if added > evicted else "stalls"

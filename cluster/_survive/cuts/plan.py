@@ -62,7 +62,7 @@ class Cut:
         return [worker.machine for worker in (self.behind if side == MINORITY else self.others)]
 
     def clients(self, side: str) -> list[str]:
-        """Returns the first worker of each zone on that side, since a Service may prefer the pods of a client's zone."""
+        """Returns the first worker of each zone on that side, since a Service may prefer its client's zone."""
         workers = self.others if side == MAJORITY else self.behind
         return [own[0].machine for own in grouped(workers, lambda worker: worker.zone).values()]
 

@@ -39,7 +39,9 @@ class Reactions:
         """Returns why the run does not show this cut alone, or ""."""
         for state in self._in_cut:
             if not state.is_ready and state.node not in self._behind and self._seen.fast:
-                return f"{state.node} counted as lost although it was not cut off; if this machine is busy, try --jobs 1"
+                return (
+                    f"{state.node} counted as lost although it was not cut off; if this machine is busy, try --jobs 1"
+                )
         return ""
 
     def nodes_lost_after(self) -> float | None:

@@ -206,7 +206,7 @@ class Writer:
         document = document_of(self._setup, name, moment.capitalize(), clients, timeline, fast=self.fast)
         if cut is not None and cut.kind == "minority":
             document["cluster"]["masters"] = 3
-            if document["cluster"].pop("skipRoutine", False):
+            if not self._setup.is_real:
                 document["cluster"]["timers"] = dict(_CALM_STORE)
         return Trial(name, "cut", moment, (), document, objects=self._setup.stage.file)
 

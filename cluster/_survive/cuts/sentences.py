@@ -77,14 +77,25 @@ def _given_up(answer: Answer) -> Iterator[str]:
     else:
         yield "No Service was asked, so this answer is about the application's pods alone."
     names = {name for name, _ in lost}
-    if callers := [name for name, needs in answer.needs.items() if name not in names and names.intersection(needs)]:
-        needed = distinct(each for name in callers for each in answer.needs[name] if each in names)
-        yield f"{_verb(callers, 'calls', 'call')} {listed(needed)}, and may fail meanwhile too."
+    if callers := _callers_of(names, answer.needs):
+        needed = listed(distinct(each for name in callers for each in answer.needs[name] if each in names))
+        yield f"{_verb(callers, 'depends', 'depend')} on {needed}, and may fail meanwhile too."
     if degraded := [(name, got) for name, got in served if got.outcome == "recovers" and name not in names]:
         share = percent(1 - min(_least_share(got) for _, got in degraded))
         longest = duration(max(got.answers_from or 0.0 for _, got in degraded))
         losing = _verb(distinct(name for name, _ in degraded), "loses", "lose")
-        yield f"{losing} up to {share} of the requests, for up to {longest}."
+        yield f"In the first {longest}, {losing} up to {share} of the requests."
+
+
+def _callers_of(called: set[str], needs: Mapping[str, Sequence[str]]) -> list[str]:
+    """Returns the other Services that call one of these, also by way of a third."""
+    callers = by_key((needed, name) for name, own in needs.items() for needed in own)
+    known, waiting = set(called), list(called)
+    while waiting:
+        new = [name for name in callers.get(waiting.pop(), ()) if name not in known]
+        known.update(new)
+        waiting += new
+    return sorted(known - called)
 
 
 def _least_share(got: Availability) -> float:
@@ -260,7 +271,9 @@ def _way_back(cut: CutResult) -> str:
         return f"Some {missing} were still missing when the run ended."
     if silences := _silences_after(cut):
         silent = _verb(list(silences), "does", "do")
-        return f"It takes {duration(back.seconds)}, in which {silent} not answer for {duration(max(silences.values()))}."
+        return (
+            f"It takes {duration(back.seconds)}, in which {silent} not answer for {duration(max(silences.values()))}."
+        )
     if back.requests:
         return f"It takes {duration(back.seconds)}, and the last request fails after {duration(back.requests)}."
     return f"It takes {duration(back.seconds)}, and no request fails."
@@ -286,9 +299,13 @@ def gaps(answer: Answer) -> Iterator[str]:
 
 def limits(answer: Answer) -> list[str]:
     if answer.world == "sim":
-        said = ["The pods were simulated, so this judges routing and placement, and never the consistency of your data."]
+        said = [
+            "The pods were simulated, so this judges routing and placement, and never the consistency of your data."
+        ]
     else:
         said = ["The containers were real, but only their answers were counted, never the consistency of your data."]
+    if any(cut.kind == "masters" for cut in answer.made):
+        said.append("When all nodes are lost at once, a race in Kubernetes can still evict the pods of a few.")
     if answer.is_shortened:
         said.append("Kubernetes' long waits were shortened and converted back. With --seconds they take their time.")
     return said

@@ -51,7 +51,12 @@ def _at_work(application: Application, ref: Ref, manifest: Manifest) -> Manifest
     if ref.kind == "CronJob":
         is_taken = ref._replace(kind="Job") in application.manifests
         metadata = {"name": f"{ref.name}-cron" if is_taken else ref.name, "namespace": ref.namespace}
-        job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": job["spec"]["jobTemplate"]["spec"]}
+        job = {
+            "apiVersion": "batch/v1",
+            "kind": "Job",
+            "metadata": metadata,
+            "spec": job["spec"]["jobTemplate"]["spec"],
+        }
     template = job["spec"]["template"]
     for container in template["spec"]["containers"]:
         container["command"] = list(_AT_WORK)

@@ -87,7 +87,9 @@ class _Runs:
         while new:
             # The runs with three masters take longest, so they begin first.
             ordered = sorted(new, key=lambda cut: cut.kind != "minority")
-            self._perform({(cut, ""): self.writer.measuring(cut) for cut in ordered} | self._writing([*ordered, *uncut]))
+            self._perform(
+                {(cut, ""): self.writer.measuring(cut) for cut in ordered} | self._writing([*ordered, *uncut])
+            )
             if AUTOSCALER in self._changes:
                 loaded = [*ordered, *uncut]
                 self._perform({(cut, AUTOSCALER): self.writer.autoscaling(cut, self._placement(cut)) for cut in loaded})
