@@ -11,6 +11,7 @@ from typing import Any
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.units import format_duration, parse_duration
 from cluster._experiments.scenario.model import COMMAND
+from cluster._survive.application.daemons import daemon_sets
 from cluster._survive.application.model import ADDRESS, Ref, Service, Workload, patience
 from cluster._survive.application.pod_timing import start_delay
 from cluster._survive.application.request_kinds import Question
@@ -67,10 +68,19 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
     # First every port has to take connections. A program may need a little longer until it has its dependencies.
     timeline: list[Entry] = [answering(-1, 30.0), answering(0, 6.0)] if ways else [{"wait": "1s"}]
     document = document_of(setup, "first", "Every Service answers", clients, timeline, fast=False)
+    topology = setup.stage.topology
+    if not ways and topology and not topology.has_stated_zones:  # stated zones or Nodes may all be excluded on purpose
+        document["steadyState"]["conditions"] += daemons_ready(setup, 1)
     # Its report says why a Service does not answer.
     return Trial(
         "first", "", "nothing is broken", (), with_requests(document, rate=1.0), setup.is_running, setup.stage.file
     )
+
+
+def daemons_ready(setup: Setup, nodes: int) -> list[str]:
+    """Returns conditions for a steady state. Until the first node is Ready, a DaemonSet is rolled out without a pod."""
+    refs = (daemon.ref for daemon in daemon_sets(setup.application))
+    return [f"daemonset {ref.namespace}/{ref.name} ready >= {nodes}" for ref in refs]
 
 
 def judge_trial(setup: Setup) -> Trial:

@@ -6,6 +6,7 @@ from cluster._survive.phrases import distinct, listed
 from cluster._survive.report.harm_text import MARK
 from cluster._survive.report.result import Survival
 from cluster._survive.trials.daemon_faults import LOST_NODE_ROLLOUT, ROLLOUT
+from cluster._survive.trials.grounds import NODES
 
 
 def that_went_down(survival: Survival) -> list[str]:
@@ -32,7 +33,12 @@ def harm_sentences(survival: Survival) -> Iterator[str]:
     if stuck:
         yield f"A rollout of {_named(stuck)} never reaches the nodes."
     if held := [name for name in _blocked(survival, LOST_NODE_ROLLOUT) if name not in stuck]:
-        yield f"One lost node stops a rollout of {_named(held)}."
+        # A percentage allows more than one node in a larger cluster.
+        sizes = [
+            cell.harm.of_nodes for cell in table[LOST_NODE_ROLLOUT].values() if cell.harm and NODES in cell.assumes
+        ]
+        start = f"In a cluster of {sizes[0]} nodes, one" if sizes else "One"
+        yield f"{start} lost node stops a rollout of {_named(held)}."
 
 
 def _blocked(survival: Survival, fault: str) -> list[str]:

@@ -1,0 +1,319 @@
+"""`survive` judges a DaemonSet by the nodes that lack its ready pod."""
+
+import json
+from dataclasses import replace
+from xml.etree import ElementTree
+
+import pytest
+
+import capstan
+from cluster._base.errors import UsageError
+from cluster._survive.application import daemons
+from cluster._survive.application.model import Ref
+from cluster._survive.application.options import Accepted, Options
+from cluster._survive.application.setup import Setup
+from cluster._survive.application.staging import Stage, stage_for
+from cluster._survive.application.yaml_files import to_yaml
+from cluster._survive.causes.daemon_exploration import obstacle
+from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.causes.kinds.subject import Subject
+from cluster._survive.report import baseline
+from cluster._survive.report.formats import json_data, junit, markdown, page, sarif, terminal
+from cluster._survive.report.gate import gate_for
+from cluster._survive.report.result import Finding, Nodes, Survival
+from cluster._survive.report.sentences import report_of
+from cluster._survive.trials.cells import Cell, Incident
+from cluster._survive.trials.daemon_faults import DAEMON_FAULTS
+from cluster._survive.trials.daemon_harm import measure
+from cluster._survive.trials.faults import FAULTS
+from cluster._survive.trials.harm import Harm
+from cluster._survive.trials.observation import Observation, PodLife
+from tests.cluster.survive.applications import (
+    CAREFUL,
+    SHIPPED,
+    application,
+    deployment,
+    job,
+    node,
+    obj,
+    service,
+    survive,
+    verdict_of,
+)
+
+AGENT, TITLE = Ref("DaemonSet", "default", "agent"), "DaemonSet agent"
+PROBE = {"httpGet": {"path": "/healthz", "port": 80}, "periodSeconds": 2}
+SMALL = {"resources": {"requests": {"cpu": "10m"}}}
+EVERYWHERE = {"priorityClassName": "system-node-critical", "tolerations": [{"operator": "Exists"}]}
+SURGE = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+HOST_PORT = {"ports": [{"containerPort": 80, "hostPort": 9100}]}
+LEFT = Harm("down", 0, 1 / 6, 60.0, 60.0, recovered=False, nodes=1, of_nodes=6)
+BRIEF = Harm("degraded", 0, 1 / 6, 2.0, 2.0, nodes=1, of_nodes=6)
+
+
+def agent(name="agent", container=None, **fields):
+    made = deployment(name, kind="DaemonSet", container={"image": "example/agent", **(container or {})}, **fields)
+    del made["spec"]["replicas"]
+    return made
+
+
+def setup_of(*objects, **options):
+    app, stated = application(*objects), Options(**options)
+    return Setup(app, stage_for(app, stated, "application.yaml"), stated)
+
+
+def outcomes(survival, name="agent"):
+    return {fault: row[f"DaemonSet {name}"].outcome for fault, row in survival.nodes.table.items()}
+
+
+def helped(survival):
+    return {each.id: each.proof and each.proof.helped for each in survival.findings if each.category != "inherent"}
+
+
+# ── the harm ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def pod(on, ready, **times):
+    return PodLife("a-pod", AGENT, ready - 1, on, readiness=[(ready - 1, False), (ready, True)], **times)
+
+
+UP = [(0.0, True)]
+
+
+@pytest.mark.parametrize(
+    ("second", "pods", "expected"),
+    [
+        (UP, [pod("b", 1)], ("unharmed", 0, 2, 0)),
+        (UP, [pod("b", 1, deleted=20), pod("b", 23)], ("degraded", 1, 2, 3)),
+        (UP, [pod("b", 1, deleted=25), pod("b", 23)], ("unharmed", 0, 2, 0)),  # a surge
+        (UP, [pod("b", 1, deleted=20), pod("b", 100)], ("degraded", 1, 2, 80)),  # the run ends as the pod is ready
+        (UP, [pod("b", 1, deleted=20)], ("down", 1, 2, 80)),
+        (UP, [], ("unharmed", 0, 1, 0)),  # the DaemonSet leaves this node out
+        ([*UP, (30.0, False)], [pod("b", 1, deleted=31)], ("unharmed", 0, 2, 0)),  # a lost node runs nothing
+        ([*UP, (30.0, False), (50.0, True)], [pod("b", 1, deleted=31), pod("b", 54)], ("degraded", 1, 2, 4)),
+        ([(12.0, False), (15.0, True)], [], ("down", 1, 2, 85)),  # a new node
+    ],
+)
+def test_the_harm_is_the_time_for_which_ready_nodes_lack_a_ready_pod(second, pods, expected):
+    harm = measure([pod("a", 1), *pods], Observation(since=10.0, ended=100.0, ready_nodes={"a": UP, "b": second}))
+    assert (harm.outcome, harm.nodes, harm.of_nodes, harm.seconds) == expected
+
+
+# ── what is tried, and what is offered ───────────────────────────────────────────────────────────────────────
+
+
+@pytest.mark.parametrize(
+    ("objects", "left_out"),
+    [
+        ([agent(pod={"nodeSelector": {"kubernetes.io/os": "linux"}})], []),
+        ([agent(pod={"tolerations": [{"key": "node-role.kubernetes.io/control-plane", "operator": "Exists"}]})], []),
+        ([agent(pod={"nodeSelector": {"gpu": "yes"}})], ["taint"]),
+        ([agent(pod={"nodeSelector": {"gpu": "yes"}, **EVERYWHERE})], []),
+        ([agent(pod={"tolerations": [{"key": "nvidia.com/gpu", "operator": "Exists"}]})], ["taint"]),
+        ([agent(), node("one", "a"), node("two", "a")], ["taint"]),
+        ([agent(updateStrategy={"type": "OnDelete"})], ["rollout", "broken-rollout", "lost-node-rollout"]),
+        ([agent(container={"resources": {"limits": {"memory": "9Gi"}}})], ["new-node", "full-node"]),
+    ],
+)
+def test_what_the_user_has_chosen_is_not_held_against_them(objects, left_out):
+    setup = setup_of(*objects)
+    assert [name for name in DAEMON_FAULTS if obstacle(setup, name, setup.application.workloads[AGENT])] == left_out
+
+
+def test_a_running_cluster_gets_only_the_rollout():
+    setup = replace(setup_of(agent()), stage=Stage(3, ()))
+    assert [name for name in DAEMON_FAULTS if not obstacle(setup, name, setup.application.workloads[AGENT])] == [
+        "rollout"
+    ]
+
+
+def test_variants_for_other_nodes_run_apart_only_if_they_clash():
+    def variant(name, system, container):
+        return agent(name, container, pod={"nodeSelector": {"kubernetes.io/os": system}, "hostNetwork": True})
+
+    port = {"ports": [{"containerPort": 9100}]}
+    app = application(variant("a", "linux", port), variant("b", "windows", port), variant("c", "windows", None))
+    groups = daemons.variants_apart(daemons.daemon_sets(app))
+    assert [[each.ref.name for each in group] for group in groups] == [["a", "c"], ["b"]]
+
+
+def percent(field, value):
+    return {"rollingUpdate": {"maxUnavailable": 0, field: value}}
+
+
+@pytest.mark.parametrize(
+    ("cause", "made", "nodes", "spec"),
+    [
+        ("daemon-max-unavailable", agent(), 0, {"maxUnavailable": 2}),
+        ("daemon-max-unavailable", agent(), 2, None),
+        ("daemon-max-unavailable", agent(updateStrategy=percent("maxUnavailable", "10%")), 0, None),
+        (
+            "daemon-max-unavailable",
+            agent(updateStrategy=percent("maxUnavailable", "10%")),
+            10,
+            {"maxUnavailable": "15%"},
+        ),
+        ("daemon-surge-host-port", agent(updateStrategy=SURGE), 0, {"maxSurge": 0, "maxUnavailable": 2}),
+        (
+            "daemon-surge-host-port",
+            agent(updateStrategy=percent("maxSurge", "50%")),
+            0,
+            {"maxSurge": 0, "maxUnavailable": "50%"},
+        ),
+    ],
+)
+def test_a_patched_strategy_is_valid_and_allows_two_nodes(cause, made, nodes, spec):
+    setup = setup_of(made, nodes=nodes)
+    patches = CAUSES[cause].mend(Subject(setup, AGENT)).patches
+    assert [patch["spec"]["updateStrategy"]["rollingUpdate"] for patch in patches] == ([spec] if spec else [])
+    if spec:
+        assert daemons.at_once(setup.application.patched(patches).workloads[AGENT], setup.stage.workers) >= 2
+
+
+def test_no_probe_is_guessed():
+    def mend(*objects):
+        (patch,) = CAUSES["daemon-no-probe"].mend(Subject(setup_of(*objects), AGENT)).patches
+        return patch["spec"]
+
+    assert mend(agent(container={"ports": [{"containerPort": 80}]})) == {"minReadySeconds": 30}
+    watched = agent(container={"livenessProbe": PROBE | {"initialDelaySeconds": 300}})
+    probe = mend(watched)["template"]["spec"]["containers"][0]["readinessProbe"]
+    assert (probe["httpGet"]["path"], "initialDelaySeconds" in probe) == ("/healthz", False)
+    assert mend(watched, service("agent")) == {"minReadySeconds": 30}
+
+
+def test_the_manual_names_every_fault():
+    text = (SHIPPED.parents[1] / "docs/reference/survive-daemonsets.md").read_text()
+    assert [name for name in DAEMON_FAULTS if f"| `{name}` |" not in text] == []
+
+
+# ── the answer ───────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def answer(full=BRIEF, before=None, **options):
+    """Returns an answer in which a full node does this harm. `before` is the data of a baseline."""
+    table = {fault: {TITLE: Cell(full if fault == "full-node" else Harm(of_nodes=6))} for fault in DAEMON_FAULTS}
+    cause, category = ("daemon-no-priority", "flaw") if full.outcome == "down" else ("daemon-start", "inherent")
+    facts = {"category": category, "id": f"{cause}/agent", "full_id": f"{cause}/agent.default", "place": "a.yaml:3"}
+    incident = Incident(TITLE, "full-node", "a node is full", full, "a.yaml")
+    finding = Finding(cause, category == "flaw", "It is so.", "Mend it.", (incident,), "agent", TITLE, **facts)
+    nodes = Nodes({TITLE: f"{TITLE}.default"}, table)
+    untried = dict.fromkeys(FAULTS, "there is no Service to ask")
+    survival = Survival("sim", 10.0, False, {}, {}, (finding,), untried, (), workloads={TITLE: ""}, nodes=nodes)
+    earlier = before and baseline.read(before, "old.json")
+    if earlier:
+        earlier.check_fits(application(agent()), "sim", [*FAULTS, *DAEMON_FAULTS])
+    return replace(survival, gate=gate_for(survival, Options(**options), earlier))
+
+
+def data_of(survival):
+    return json.loads(json.dumps(json_data.to_data(report_of(survival))))
+
+
+def test_every_format_shows_the_nodes():
+    report, cell = report_of(answer(LEFT)), "down, 1 node left without it"
+    assert report.verdict.startswith(
+        "Tried 1 of 1 workload. Nodes were left without the DaemonSet agent under 1 of the 8"
+    )
+    texts = (
+        terminal.screen(report, []),
+        terminal.details(report, str, str),
+        markdown.render(report),
+        page.render(report),
+    )
+    assert [cell in text for text in texts] == [True] * 4
+    (failed,) = ElementTree.fromstring(junit.render(report)).findall("*/testcase[failure]")
+    assert (failed.get("classname"), failed.get("name")) == (TITLE, "a node is full")
+    (alert,) = sarif.to_sarif(report, sarif.Location)["runs"][0]["results"]
+    assert (alert["level"], "1 of 6 nodes is left without" in alert["message"]["text"]) == ("error", True)
+    stored = data_of(report.answer)["nodeTable"][1]["daemonSets"][TITLE]
+    assert (stored["text"], stored["nodes"], stored["ofNodes"], report.answer.status) == (cell, 1, 6, 1)
+
+
+def test_the_gate_fails_only_for_a_node_that_is_newly_left_without_its_pod():
+    good, bad = data_of(answer()), data_of(answer(LEFT))
+    assert answer(LEFT, good).status == 1
+    assert answer(LEFT, bad).status == 0
+    assert answer(replace(BRIEF, seconds=40.0, nodes=2), good).status == 0
+    assert answer(BRIEF, bad).gate.mended == ("It is so.",)
+    assert answer(LEFT, accepted=(Accepted("daemon-no-priority/agent", "It may wait.", "survive.yaml:3"),)).status == 0
+
+
+def test_a_baseline_from_before_these_faults_passes_and_says_what_it_lacks():
+    old = {
+        key: value
+        for key, value in data_of(answer()).items()
+        if key not in ("daemonSets", "nodeTable", "untriedOnNodes")
+    }
+    survival = answer(LEFT, old | {"findings": []})
+    assert (survival.status, [each.word for each in survival.gate.standings]) == (0, ["new"])
+    assert "did not judge DaemonSet agent" in report_of(survival).warnings[0]
+
+
+def test_a_baseline_has_to_know_the_faults_and_the_daemon_set():
+    fewer = data_of(answer())
+    del fewer["nodeTable"][2]
+    with pytest.raises(UsageError, match="knows nothing of the fault pressure"):
+        answer(before=fewer)
+    with pytest.raises(UsageError, match="another application, with the workloads other"):
+        answer(before=data_of(answer()) | {"workloads": {"DaemonSet other": ""}})
+
+
+# ── runs ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+@pytest.mark.slow
+def test_each_of_the_five_causes_is_found_and_its_patch_in_the_diff_helps(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    good = agent("good", SMALL | {"readinessProbe": PROBE}, pod=EVERYWHERE, updateStrategy=SURGE)
+    surging = agent("surging", HOST_PORT | {"livenessProbe": PROBE}, pod=EVERYWHERE, updateStrategy=SURGE)
+    (tmp_path / "app.yaml").write_text(to_yaml(agent(container=SMALL), good, surging))
+    survival = capstan.survive("app.yaml", world="sim", nodes=3, jobs=1)
+    of_agent = [f"daemon-{cause}/agent" for cause in ("no-priority", "no-toleration", "no-probe", "max-unavailable")]
+    assert helped(survival) == dict.fromkeys(
+        [*of_agent, "daemon-surge-host-port/surging", "daemon-no-probe/surging"], True
+    )
+    assert [each.id for each in survival.findings if each.is_hidden] == ["daemon-no-probe/surging"]
+    down = [fault for fault, outcome in outcomes(survival).items() if outcome == "down"]
+    assert down == ["full-node", "pressure", "taint", "broken-rollout"]
+    assert set(outcomes(survival, "good").values()) == {"unharmed", "degraded"}
+    assert (set(survival.diff.included), survival.status) == (set(helped(survival)), 1)
+    assert "+  minReadySeconds: 30" in (survival.folder / "mend.diff").read_text()
+
+
+@pytest.mark.soak
+def test_each_scenario_is_violated_and_holds_with_the_patches(tmp_path):
+    survival = survive(application(agent(container=SMALL)), tmp_path, nodes=3)
+    flaws = [each for each in survival.findings if each.proof]
+    harms = [incident.scenario for each in flaws for incident in each.incidents]
+    assert [verdict_of(tmp_path / file).outcome for file in harms] == ["violated"] * 5
+    assert [verdict_of(tmp_path / each.proof.scenario).outcome for each in flaws] == ["holds"] * 4
+
+
+@pytest.mark.slow
+def test_a_priority_that_a_quota_forbids_is_not_offered(tmp_path):
+    scope = {"matchExpressions": [{"scopeName": "PriorityClass", "operator": "In", "values": ["system-node-critical"]}]}
+    quota = obj("v1", "ResourceQuota", "none", spec={"hard": {"pods": "0"}, "scopeSelector": scope})
+    survival = survive(application(agent(container=SMALL), quota), tmp_path, "full-node", nodes=2)
+    assert helped(survival) == {"daemon-no-priority/agent": None}
+    assert "because with it not all pods of DaemonSet agent could start (FailedCreate" in survival.findings[0].advice
+
+
+@pytest.mark.slow
+def test_the_harm_to_an_agent_s_own_port_comes_before_that_to_its_metrics(tmp_path):
+    ports = {"ports": [{"containerPort": 80}, {"containerPort": 9090}], "readinessProbe": PROBE}
+    services = service("a", {"name": "metrics", "port": 9090}, app="agent"), service("registry", app="agent")
+    app = application(agent(container=ports), *services, deployment(replicas=1, container=CAREFUL))
+    survival = survive(app, tmp_path, "delete", "upgrade", "new-node", nodes=2)
+    assert [each.incidents[0].service for each in survival.flaws] == ["registry"]
+    assert survival.untried["upgrade"].startswith("a drain leaves the pods of a DaemonSet")
+    assert (outcomes(survival), survival.workloads_tried) == ({"new-node": "degraded"}, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("alone", [deployment(), job()], ids=["Deployment", "Job"])
+def test_an_application_with_nothing_to_judge_is_unknown_and_not_refused(alone, tmp_path):
+    survival = survive(application(alone), tmp_path, nodes=2)
+    assert (survival.status, survival.runs, survival.workloads_tried) == (2, 1, 0)
+    assert "neither a Service to ask nor a DaemonSet" in report_of(survival).verdict
+    assert "nodeTable" not in data_of(survival)
