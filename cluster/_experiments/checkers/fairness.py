@@ -90,10 +90,16 @@ def _has_autoscaler(run: Run) -> bool:
 
 def unfair_to_store(run: Run, subjects: Subjects) -> Missing | None:
     """Returns a missing ground if the cluster has pods of the user, and the faults have touched neither the store nor
-    its clients. It does not matter whether such a pod happened to be on a worker that they struck."""
+    its clients. It does not matter whether such a pod happened to be on a worker that they struck. Cuts that have
+    missed the store lack a ground in any cluster."""
     faults = hitting(run)
-    if not faults or touching_store(run, faults) or all(pod.is_addon for pod in subjects.inventory.pods):
+    if not faults or touching_store(run, faults):
         return None
+    if all(pod.is_addon for pod in subjects.inventory.pods):
+        if not all(fault.did("cut") for fault in faults):
+            return None
+        text = f"no request could have met `{faults[0].name}`: the store and its clients were all on one side"
+        return Missing("risk", f"{text}; put clients across the cut with `at: every side`, or divide the masters")
     text = f"the faults touched only workers, pods or objects, and the checks judge only {STORE}"
     remedy = "give the workload a `client`, or add a workload of the type http with the check availability"
     return Missing("touch", f"{text}; to judge an application, {remedy}")
@@ -219,6 +225,11 @@ def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFa
         if fault.objects:
             return run.meta.acts_for_pods and any(kind == "Pod" for kind, _ in fault.objects)
         machines = machines_of(run, fault) if fault.targets else {""}
+        if fault.did("cut") and len(fault.groups) > 1 and not _names_pods(fault):
+            sides = [{machine_of(run, name) for name in group} for group in fault.groups]
+            with_masters = [side for side in sides if not all(map(_is_worker, side))]
+            if len(with_masters) == 1:  # the masters stay together, and lose only the other sides
+                machines -= with_masters[0]
         return any(not _is_worker(machine) or machine in sites for machine in machines)
 
     return [fault for fault in faults if touches(fault)]

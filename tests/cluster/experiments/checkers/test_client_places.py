@@ -182,7 +182,7 @@ def test_a_lone_client_is_not_locked_into_the_minority():
     assert verdict.places.where == ("The clients were on no side, and reached all.",)
 
 
-# ── ten mistakes, and ten sound experiments ──────────────────────────────────────────────────────────────────
+# ── mistakes, and sound experiments ──────────────────────────────────────────────────────────────────
 
 UNKNOWN = {
     "all on the large side": (experiment(cut("worker-2 | rest")), "at: every side"),
@@ -192,6 +192,10 @@ UNKNOWN = {
     "at a master": (experiment(cut("zone:a | zone:b, zone:c"), "masters"), "on none of its sides"),
     "the pod's node is left out": (experiment(cut("worker-0 | worker-1"), service="solo"), "at: every side"),
     "healed at once": (experiment('{partition: "worker-2 | rest"}, heal, wait: 1s', "every side"), "healed at once"),
+    "the store is all on one side": (
+        store(cut("worker-0 | rest")).replace("only: store, masters: 3", "masters: 1, workers: 1"),
+        "at: every side",
+    ),
     "the clients are off": (
         experiment(f"{{poweroff: worker-2}}, {cut('worker-0 | rest')}", "worker-2"),
         "no request",

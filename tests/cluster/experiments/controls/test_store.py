@@ -135,8 +135,10 @@ def test_no_switch_shows_without_a_fault():
 
 @pytest.mark.slow
 def test_a_claim_about_both_sides_needs_clients_on_both():
-    unplaced = naming(experiment("register", CUT, f"linearizable, {ANSWERS}"), "read-quorum")
-    assert with_controls(unplaced).outcome == "unknown"
+    on_no_side = naming(experiment("{type: register, reads: serializable}", CUT, ANSWERS), "read-quorum")
+    assert with_controls(on_no_side).outcome == "unknown"
+    dealt_out = naming(experiment("register", CUT, f"linearizable, {ANSWERS}"), "read-quorum")
+    assert with_controls(dealt_out).outcome == "holds"
     one_sided = experiment("{type: register, at: master-0}", CUT, f"linearizable, {ANSWERS}", "eventual")
     verdict = with_controls(naming(one_sided, "catching-up"))
     assert (verdict.outcome, verdict.gaps[0].key) == ("unknown", "side-without-clients")
