@@ -76,14 +76,15 @@ def refuse_misfits(*, has_files: bool) -> None:
         name = parameter.name or ""
         if context.get_parameter_source(name) is not click.core.ParameterSource.COMMANDLINE or name in _SHARED:
             continue
+        typed = next((each for each in parameter.opts if each.startswith("--")), name)
         if has_files and name in _OF_STORES:
             text = "is for the experiment on a store, and -f cuts your application"
-            raise UsageError(text, place=parameter.opts[-1], remedy="leave one of them out")
+            raise UsageError(text, place=typed, remedy="leave one of them out")
         if not has_files and name == "more_paths" and context.params[name]:
             path = context.params[name][0]
             raise UsageError(f"{path!r} is no option", place="cap", remedy=f"for manifests, write -f {path}")
         if not has_files and name not in (*_OF_STORES, "more_paths"):
-            raise UsageError("is for your own application", place=parameter.opts[-1], remedy="name it with -f PATH")
+            raise UsageError("is for your own application", place=typed, remedy="name it with -f PATH")
 
 
 def store_flags(flags: Mapping[str, Any]) -> dict[str, Any]:

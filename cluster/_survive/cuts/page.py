@@ -53,7 +53,7 @@ class _Picture:
     def _requests(self, got: Availability) -> Iterator[_Bar]:
         for phase in got.phases:
             share = sentences.percent(phase.share)
-            yield self._bar(phase.since, phase.until, "answered", f"{share} answered", 100 * phase.share)
+            yield self._bar(phase.since, phase.until, "answered", share, 100 * phase.share)
 
     def _old_pods(self, fate: Fate) -> Iterator[_Bar]:
         if not fate.pods_behind:
@@ -76,7 +76,7 @@ class _Picture:
     def _bar(self, since: float, until: float, tone: str, text: str, filled: float = 100.0) -> _Bar:
         width = round(self.x(until) - self.x(since), 2)
         title = f"{text}, from {since:.0f} s to {until:.0f} s"
-        return _Bar(self.x(since), width, tone, text if width > 0.6 * len(text) else "", title, round(filled, 1))
+        return _Bar(self.x(since), width, tone, text if width > 0.8 * len(text) else "", title, round(filled, 1))
 
 
 def render(answer: Answer) -> str:

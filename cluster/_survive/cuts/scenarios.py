@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Any
 
 from cluster._base.config import PROFILES, Timing
 from cluster._base.units import format_duration
 from cluster._survive.application.model import AUTOSCALER as AUTOSCALER_KIND
-from cluster._survive.application.model import Service, Workload
-from cluster._survive.application.pod_timing import lost_node_toleration, stays_on_lost_node, stop_delay
+from cluster._survive.application.model import Ref, Service, Workload
+from cluster._survive.application.options import STARTUP
+from cluster._survive.application.pod_timing import lost_node_toleration, start_delay, stays_on_lost_node, stop_delay
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.statefulness import most_replicas
 from cluster._survive.cuts.plan import KINDS, Cut, Placement, Wishes
@@ -52,7 +52,8 @@ class Writer:
         self._workloads = list(setup.application.workloads.values())
         self._course = Course(setup, self._workloads, FAULTS["zone"], fast=self.fast)
         self._timing = self._course.timing
-        self._start = self._course.start_time(self._workloads)
+        self._start = self._course.start_time(self._workloads) if self._workloads else STARTUP
+        self._jobs = list(map(_as_workload, setup.application.objects("Job")))
 
     # ── the run that measures ────────────────────────────────────────────────────────────────────────────────
 
@@ -62,9 +63,7 @@ class Writer:
 
     def _needed(self, cut: Cut, timing: Timing) -> float:
         """Returns the time until the last pod behind the cut is evicted, and its replacement has started."""
-        templates = self._setup.application.objects("Job")
-        jobs = [replace(self._workloads[0], pod=job["spec"]["template"]["spec"]) for job in templates]
-        evicted = [each for each in (*self._workloads, *jobs) if not stays_on_lost_node(each)]
+        evicted = [each for each in (*self._workloads, *self._jobs) if not stays_on_lost_node(each)]
         stated = (lost_node_toleration(each) for each in evicted)
         tolerations = [timing.default_toleration if seconds is None else seconds for seconds in stated]
         toleration = min(_LONGEST_TOLERATION, max(tolerations, default=timing.default_toleration))
@@ -78,7 +77,10 @@ class Writer:
     def measuring(self, cut: Cut) -> Trial:
         clients = list(self._clients(cut))
         seconds = math.ceil(self._needed(cut, self._timing)) if self.fast else self.length(cut)
-        timeline = [*self._answering(clients), _partition(cut), {"wait": format_duration(seconds)}, "heal"]
+        timeline = self._answering(clients)
+        if self._jobs:  # the steady state does not wait for their pods
+            timeline.append(self._course.wait(STARTUP + max(map(start_delay, self._jobs))))
+        timeline += [_partition(cut), {"wait": format_duration(seconds)}, "heal"]
         timeline += [*self._way_back(), *self._answering(clients)]
         return self._trial(cut, cut.name, "", clients, timeline)
 
@@ -106,7 +108,7 @@ class Writer:
         """A proxy may route by its old endpoints for its longest back-off, although all its requests are answered."""
         back_off = 13 * self._timing.watch_keepalive
         conditions = ["all nodes are Ready", "pods terminating = 0", *map(is_ready, self._workloads)]
-        grace = max(workload.grace_period() for workload in self._workloads)
+        grace = max((workload.grace_period() for workload in (*self._workloads, *self._jobs)), default=0)
         in_turn = max((each.replicas for each in self._workloads if each.ref.kind == "StatefulSet"), default=1)
         return [self._course.wait(back_off), *self._all(conditions, back_off + grace + in_turn * self._start + 60.0)]
 
@@ -209,6 +211,10 @@ class Writer:
             if not self._setup.is_real:
                 document["cluster"]["timers"] = dict(_CALM_STORE)
         return Trial(name, "cut", moment, (), document, objects=self._setup.stage.file)
+
+
+def _as_workload(job: dict[str, Any]) -> Workload:
+    return Workload(Ref.of(job), job["spec"], job["spec"]["template"]["spec"], {}, 1)
 
 
 def _name(cut: Cut | None, change: str) -> str:

@@ -207,7 +207,7 @@ def _changes(side: Side, names: Mapping[str, str]) -> Iterator[str]:
         return
     outcomes = {outcome for own in side.changes.values() for outcome in own.values()}
     if outcomes == {"stalls"}:
-        yield "Changes are accepted, but none is carried out."
+        yield "Changes are accepted, but none finishes."
         return
     if outcomes == {"works"}:
         yield "Every change works."

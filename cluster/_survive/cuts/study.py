@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from cluster._experiments.checkers.numbers import counted
 from cluster._survive.application.model import BATCH_KINDS, Application, Ref
-from cluster._survive.application.options import Options
+from cluster._survive.application.options import STARTUP, Options
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.topology import topology_of
 from cluster._survive.application.yaml_files import to_yaml
@@ -21,6 +22,7 @@ from cluster._survive.cuts.result import AUTOSCALER, CHANGES, SIDES, Answer, Cha
 from cluster._survive.cuts.scenarios import Writer, side_name
 from cluster._survive.phrases import listed
 from cluster._survive.report.entrances import roles_of
+from cluster._survive.trials import grounds
 from cluster._survive.trials.executor import Executor, Step
 from cluster._survive.trials.observation import Observation
 from cluster._survive.trials.scenarios import Trial
@@ -49,9 +51,27 @@ def study(application: Application, options: Options, wishes: Wishes, executor: 
         untried=untried,
         unanswered=tuple(unanswered),
         is_shortened=runs.writer.fast,
-        notes=(*assumed, *_idle_jobs(setup, results), *runs.problems(), *first.notes),
+        notes=(
+            *assumed,
+            *_assumptions(application, first),
+            *_idle_jobs(setup, results),
+            *runs.problems(),
+            *first.notes,
+        ),
         unread=tuple(application.unread),
     )
+
+
+def _assumptions(application: Application, first: FirstRun) -> Iterator[str]:
+    setup = first.setup
+    if grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
+        shape = f"{counted(setup.stage.workers, 'worker')} in {counted(len(setup.stage.zones), 'zone')}"
+        yield f"Assumed: the cluster has {shape}, with room for all pods. State yours with --nodes and --zones."
+    if not setup.is_real and not setup.options.start_times:
+        yield f"Assumed: a program needs {STARTUP:g} s to start. State it with --start-time."
+    tried = {*setup.application.workloads, *first.reading.unstarted}
+    if others := [application.title_of(ref) for ref in application.workloads if ref not in tried]:
+        yield f"Left out, because they are variants of a DaemonSet for other nodes: {listed(others)}."
 
 
 def _idle_jobs(setup: Setup, results: Sequence[CutResult]) -> Iterator[str]:

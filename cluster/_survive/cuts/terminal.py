@@ -22,7 +22,7 @@ def screen(answer: Answer, width: int = 120) -> str:
     gaps = list(sentences.gaps(answer))
     last = [*gaps[:_MOST_GAPS], *sentences.limits(answer)]
     if more := len(gaps[_MOST_GAPS:]) + len(answer.notes):
-        last.append(f"The page has {counted(more, 'more note')} on what was assumed or left out.")
+        last.append(f"The page has {counted(more, 'note')} on what else was assumed or left out.")
     blocks.append([line for sentence in last for line in _wrapped(sentence, width)])
     return printable("\n\n".join("\n".join(block) for block in blocks))
 
