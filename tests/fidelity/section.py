@@ -6,6 +6,7 @@ from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
+from subprocess import CalledProcessError
 
 from tests.fidelity import agreement
 from tests.fidelity.agreement import ClusterFailed
@@ -64,12 +65,12 @@ class Section:
                 yield from zip(batch, runs, strict=True)
 
     def measure_soundly(self, cases, logs=None):
-        """Repeats a run in which the real cluster itself has failed."""
+        """Repeats a run in which the real cluster itself has failed, or in which it has not even come up."""
         name = cases[0].name
         for _ in range(_MOST_ATTEMPTS):
             try:
                 return self.measure(cases, logs and logs / name)
-            except ClusterFailed as failure:
+            except (ClusterFailed, CalledProcessError) as failure:
                 print(f"The real cluster of {name} has failed, so that run does not count: {failure}.", flush=True)
         raise ClusterFailed(f"the cluster of {name} has failed {_MOST_ATTEMPTS} times; measure on a less busy machine")
 

@@ -1,6 +1,7 @@
 """Reduces the record of a real cut to the outcomes that `cap -f` states. Times count from the cut or its end."""
 
 from collections import defaultdict
+from itertools import pairwise
 
 from cluster._kubernetes.api import meta, views
 from tests.fidelity.agreement import ClusterFailed, Outcome
@@ -10,8 +11,10 @@ from tests.fidelity.cuts.on_kubernetes import CHANGES, TIMEOUT, copy_name, is_wh
 _WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet", "Job")
 _FINAL = 30.0
 """A Service is judged by so many seconds at the end of the cut."""
-_BEFORE = 5.0
-"""For so many seconds before the cut, every request must have been answered."""
+_CALM = 7.0
+"""So many seconds after a story has begun, the cut has not."""
+_LONGEST_STALL = TIMEOUT - 0.5
+"""If the clients get no CPU for longer, they give up requests that were answered."""
 
 
 def outcomes_of(case, record):
@@ -73,10 +76,11 @@ class _Run:
 
     def check(self):
         record, holders = self._record, set()
-        if any(
-            not each.is_answered and record.since - _BEFORE < each.time < record.since - 1 for each in record.requests
-        ):
+        if not all(asked.is_answered for asked in record.requests if asked.time < record.log.zero + _CALM):
             raise ClusterFailed("a request failed before the cut")
+        times = sorted(asked.time for asked in record.requests)
+        if max(later - earlier for earlier, later in pairwise(times)) > _LONGEST_STALL:
+            raise ClusterFailed("the clients were stalled")
         for event in self._events:
             name = meta.name_of(event.object)
             if event.time < record.since:
