@@ -1,10 +1,12 @@
 """A fault that ended before its mechanism could act has not tested it."""
 
 import pytest
+import yaml
 
 from cluster._experiments.report.controls import control_lines
 from tests.cluster.experiments.checkers.test_touched import AGENT, WEB, scenario
-from tests.cluster.experiments.controls.playing import play, with_controls
+from tests.cluster.experiments.controls.playing import naming, play, with_controls
+from tests.cluster.experiments.controls.test_of_controllers import BUSY, IDLE, experiment
 
 pytestmark = pytest.mark.slow
 NEVER_EVICTED = {"await": "pods app=agent terminating > 0", "expect": "never", "within": "5s"}
@@ -62,3 +64,22 @@ def test_a_mechanism_without_work_names_its_timer(fault, mechanism, said):
     assert said in verdict.reason
     if mechanism == "pod-creation":
         assert "node-grace, toleration-time" in verdict.reason.partition("that had work: ")[2]
+
+
+def test_an_autoscalers_window_has_to_run_out():
+    patches = [{"patch": {"object": "hpa/web", "patch": yaml.safe_load(each)}} for each in (BUSY, IDLE)]
+    for seconds, expected in ((4, ["autoscaler-window"]), (20, [])):
+        timeline = [{"apply": "autoscaler-web.yaml"}, patches[0], {"await": "pods app=web ready >= 5"}, patches[1]]
+        text = yaml.safe_dump([*timeline, {"wait": seconds}])
+        given = experiment(["deployment-idle.yaml"], "deployment web is rolled out", text, "autoscaler-in-bounds")
+        assert too_short(play(naming(given, "autoscaler-window"), 0)[1]) == expected
+
+
+def test_a_containers_backoff_has_to_run_out():
+    container = {"name": "c", "image": "busybox", "command": ["sh", "-c", "sleep 0.3; exit 1"]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "crashing"}, "spec": {"containers": [container]}}
+    for seconds, expected in ((4, ["crash-backoff"]), (20, [])):
+        text = yaml.safe_dump([{"apply": {"object": [pod]}}, {"wait": seconds}])
+        more = {"profile": "kubernetes", "duration": seconds}
+        given = experiment([], "all nodes are Ready", text, "steady-state", **more)
+        assert too_short(play(naming(given, "crash-backoff"), 0)[1]) == expected
