@@ -57,10 +57,7 @@ def check(
     for homes, kept in found:
         shared = [path for path in kept if len(holders[path]) > 1]
         failing = [path for path in shared if path in unread] if len(shared) < len(kept) else []
-        tried = [path for path in kept if path not in failing]
-        beside = [path for path in shared if path in extras and path.parent == homes[0].parent]
-        if homes == [path for path in tried if path not in beside]:
-            tried = homes
+        tried = _without_extras([path for path in kept if path not in failing], homes, set(shared) & set(extras))
         others = [path for path in claims if path not in tried]
         own = distinct(_widest(path, top, others) for path in tried)
         named = own[0] if len(own) == 1 and not needs_top else None
@@ -71,6 +68,13 @@ def check(
         members = frozenset(map(str, kept))
         alternatives.append(Alternative(title, members, named, options, files=files, unread=failing))
     raise Undecided(alternatives, top)
+
+
+def _without_extras(paths: list[Path], homes: list[Path], extras: Collection[Path]) -> list[Path]:
+    """Returns only the `homes` if all other paths are extras beside them, and otherwise all paths."""
+    beside = [path for path in extras if path.parent == homes[0].parent]
+    needed = [path for path in paths if path not in beside]
+    return homes if needed == homes else paths
 
 
 def _split(claims: Claims, chosen: list[Path]) -> Iterator[tuple[list[Path], Claims]]:
