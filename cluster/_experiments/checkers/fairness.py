@@ -224,15 +224,19 @@ def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFa
     def touches(fault: InjectedFault) -> bool:
         if fault.objects:
             return run.meta.acts_for_pods and any(kind == "Pod" for kind, _ in fault.objects)
-        machines = machines_of(run, fault) if fault.targets else {""}
-        if fault.did("cut") and len(fault.groups) > 1 and not _names_pods(fault):
-            sides = [{machine_of(run, name) for name in group} for group in fault.groups]
-            with_masters = [side for side in sides if not all(map(_is_worker, side))]
-            if len(with_masters) == 1:  # the masters stay together, and lose only the other sides
-                machines -= with_masters[0]
+        machines = machines_of(run, fault) - _side_of_all_masters(run, fault) if fault.targets else {""}
         return any(not _is_worker(machine) or machine in sites for machine in machines)
 
     return [fault for fault in faults if touches(fault)]
+
+
+def _side_of_all_masters(run: Run, fault: InjectedFault) -> set[str]:
+    """Returns the side of a cut that is the only one with masters. They stay together, and lose only the others."""
+    if not fault.did("cut") or _names_pods(fault) or fault.targets == (fault.groups or [()])[0]:
+        return set()  # an isolation has only its small side as its targets
+    sides = [{machine_of(run, name) for name in group} for group in fault.groups]
+    with_masters = [side for side in sides if not all(map(_is_worker, side))]
+    return with_masters[0] if len(with_masters) == 1 else set()
 
 
 def _is_own(run: Run, workload: str) -> bool:

@@ -96,13 +96,18 @@ def _of_control_plane(run: Run, cut: InjectedFault, operations: Sequence[Operati
     wanted = [side for side in cut.groups if not servers.isdisjoint(side)]
     if len(wanted) < 2:
         return None
+    served = _with_clients(run, cut, clients)
+    return Sides(tuple(served), tuple(side for side in wanted if side not in served))
+
+
+def _with_clients(run: Run, cut: InjectedFault, clients: Sequence[Operation]) -> list[Names]:
+    """Returns the sides that have one of these clients, or a watcher."""
     sites = {_site(run, o) for o in clients}
     watchers = {event.watcher for event in run.watches}  # a watcher may make no operation
     sites.update(machine_of(run, watcher) for watcher in watchers)
     places = map(cut.place_of, (*watchers, *(o.client for o in clients)))
     dealt = {cut.groups[place.side] for place in places if place and place.side is not None}
-    served = [side for side in cut.groups if side in dealt or any(machine_of(run, name) in sites for name in side)]
-    return Sides(tuple(served), tuple(side for side in wanted if side not in served))
+    return [side for side in cut.groups if side in dealt or any(machine_of(run, name) in sites for name in side)]
 
 
 def _of_application(
@@ -124,13 +129,15 @@ def _of_application(
         elif contact.workload in on_neither and judges_data:
             found.add(side)
     unserved = [side for side in cut.groups if side in of_pod.values() and side not in found]
-    if not judges_data:
-        # Clients without `at` are meant to be on one side, and `at` can put none on a side of pods.
-        has_at = any(o.site for o in clients)
-        unserved = [side for side in unserved if has_at and not side[0].startswith(POD)]
-    if not found and not unserved:
-        return None
-    return Sides(tuple(side for side in cut.groups if side in found), tuple(unserved))
+    served = tuple(side for side in cut.groups if side in found)
+    return Sides(served, tuple(unserved)) if judges_data else _for_requests(served, unserved, clients)
+
+
+def _for_requests(served: tuple[Names, ...], unserved: Sequence[Names], clients: Sequence[Operation]) -> Sides | None:
+    """Clients without `at` are meant to be on one side, and `at` can put none on a side of pods."""
+    has_at = any(o.site for o in clients)
+    lacking = tuple(side for side in unserved if has_at and not side[0].startswith(POD))
+    return Sides(served, lacking) if served or lacking else None
 
 
 def _sides_of_pods(cut: InjectedFault, end: float, application: Application) -> dict[str, Names]:

@@ -55,11 +55,8 @@ async def with_clients(
         for context in act.context.hub.clusters():
             own = [client for client in of_pods if client.cluster == context.cluster]
             await _place_outside(act, cut, groups, rest, context.cluster, own)
-    dealt = [client for client in clients if client.server]
-    if dealt and not rules[0].kinds:  # a cut of some kinds of messages is aimed at a protocol between servers
-        statuses = await act.context.world.host_statuses()
-        machines = {host: status.machine for host, status in statuses.items()}
-        _deal_out(cut, groups, rules, dealt, machines, act.context.cluster)
+    if not rules[0].kinds:  # a cut of some kinds of messages is aimed at a protocol between servers
+        await _place_beside_servers(act, cut, groups, rules)
     return cut
 
 
@@ -84,20 +81,36 @@ async def _place_outside(
     sides = [tuple(name for name in group if name in own) for group in groups]
     has_pods = any(name.startswith(POD) for name in own)
     asked = await _pods_asked(act, [client.workload for client in clients]) if has_pods else set()
-    if rest is not None and sides[rest]:
-        side, reason = rest, "rest"
-    elif not asked.isdisjoint(own):
-        side, reason = _fullest(sides, asked), "pods"
-    elif own and (not has_pods or any(map(_is_worker, own))):
-        side, reason = _fullest(sides, asked), "workers"
-    else:
+    if (chosen := _side_of_outside(sides, rest, asked)) is None:
         return
+    side, reason = chosen
+    master_nodes = act.context.hub.in_cluster(cluster).spec.master_nodes
+    cut.rules = _covering_outside(cut.rules, sides, side, asked, master_nodes=master_nodes)
+    cut.places += [ClientPlace(client.name, side, OUTSIDE, reason) for client in clients]
+
+
+def _side_of_outside(sides: Sequence[Names], rest: int | None, asked: set[str]) -> tuple[int, str] | None:
+    """Returns the side with the reason for it, or None for a cut of only such pods as no client is known to ask."""
+    names = {name for side in sides for name in side}
+    if rest is not None and sides[rest]:
+        return rest, "rest"
+    if not asked.isdisjoint(names):
+        return _fullest(sides, asked), "pods"
+    has_pods = any(name.startswith(POD) for name in names)
+    if names and (not has_pods or any(map(_is_worker, names))):
+        return _fullest(sides, asked), "workers"
+    return None
+
+
+def _covering_outside(
+    rules: Sequence[Rule], sides: Sequence[Names], side: int, asked: set[str], *, master_nodes: bool
+) -> list[Rule]:
+    """A pod may be on several sides, so OUTSIDE goes beside one that is on this side alone, if there is one."""
+    own = {name for each in sides for name in each}
     elsewhere = {name for number, other in enumerate(sides) if number != side for name in other}
     beside = min(sides[side], key=lambda name: (name in elsewhere, name not in asked))
-    master_nodes = act.context.hub.in_cluster(cluster).spec.master_nodes
     serving = {name for name in own if _may_serve(name, master_nodes=master_nodes)}
-    cut.rules = [covering for rule in cut.rules for covering in _with_outside(rule, beside, own, serving)]
-    cut.places += [ClientPlace(client.name, side, OUTSIDE, reason) for client in clients]
+    return [covering for rule in rules for covering in _with_outside(rule, beside, own, serving)]
 
 
 def _fullest(sides: Sequence[Names], asked: Collection[str]) -> int:
@@ -153,53 +166,75 @@ def _may_serve(name: str, *, master_nodes: bool) -> bool:
 # ── clients of the store and of the API ──────────────────────────────────────────────────────────────────────
 
 
-def _deal_out(
-    cut: CutWithClients,
-    groups: Sequence[Names],
-    rules: Sequence[Rule],
-    clients: Sequence[UnplacedClient],
-    machines: Mapping[str, str],
-    viewer: str,
+@dataclass(frozen=True, slots=True)
+class _Links:
+    """What the `rules` of a cut do to the links between servers. `machines` has the machine of each host."""
+
+    rules: Sequence[Rule]
+    machines: Mapping[str, str]
+
+    def is_lost(self, sender: str, receiver: str) -> bool:
+        link = Link(sender, self.machines[sender], receiver, self.machines[receiver])
+        return sender != receiver and any(rule.matches_link(link) for rule in self.rules)
+
+    def peers_of(self, server: str) -> list[str]:
+        """Returns all servers of its kind in its cluster, itself included."""
+        return [host for host in self.machines if host.rpartition("-")[0] == server.rpartition("-")[0]]
+
+    def has_majority(self, server: str) -> bool:
+        peers = self.peers_of(server)
+        reached = [peer for peer in peers if not self.is_lost(server, peer) and not self.is_lost(peer, server)]
+        return 2 * len(reached) > len(peers)
+
+    def is_in_minority(self, server: str) -> bool:
+        return not self.has_majority(server) and any(map(self.has_majority, self.peers_of(server)))
+
+    def rules_beside(self, server: str, clients: Names) -> Iterator[Rule]:
+        """Yields the rules by which these clients lose the links to other servers that this one loses."""
+        peers = self.peers_of(server)
+        if unreached := tuple(peer for peer in peers if self.is_lost(server, peer)):
+            yield replace(self.rules[0], src=clients, dst=unreached, both=False, outside=())
+        if unheard := tuple(peer for peer in peers if self.is_lost(peer, server)):
+            yield replace(self.rules[0], src=unheard, dst=clients, both=False, outside=())
+
+
+async def _place_beside_servers(
+    act: ActionContext, cut: CutWithClients, groups: Sequence[Names], rules: Sequence[Rule]
 ) -> None:
-    """Puts each client beside its server. `machines` has the machine of each host, as the cluster `viewer` names it."""
+    by_workload: dict[int, list[UnplacedClient]] = {}
+    for client in act.context.hub.unplaced_clients:
+        if client.server:
+            by_workload.setdefault(id(client.workload), []).append(client)
+    if not by_workload:
+        return
+    statuses = await act.context.world.host_statuses()
+    links = _Links(rules, {host: status.machine for host, status in statuses.items()})
+    for clients in by_workload.values():
+        _deal_out(cut, groups, links, clients, act.context.cluster)
 
-    def is_lost(sender: str, receiver: str) -> bool:
-        link = Link(sender, machines[sender], receiver, machines[receiver])
-        return sender != receiver and any(rule.matches_link(link) for rule in rules)
 
-    def peers_of(server: str) -> list[str]:
-        return [host for host in machines if host.rpartition("-")[0] == server.rpartition("-")[0]]
-
-    def has_majority(server: str) -> bool:
-        peers = peers_of(server)
-        return 2 * sum(not is_lost(server, peer) and not is_lost(peer, server) for peer in peers) > len(peers)
-
-    by_workload: dict[int, dict[str, list[UnplacedClient]]] = {}
+def _deal_out(
+    cut: CutWithClients, groups: Sequence[Names], links: _Links, clients: Sequence[UnplacedClient], viewer: str
+) -> None:
+    """Puts each client of one workload beside its server. The cut has the names of the cluster `viewer`."""
+    by_server: dict[str, list[UnplacedClient]] = {}
     for client in clients:
         server = seen_from(viewer, in_world(client.cluster, client.server))
-        if server in machines:  # or else it has left the store
-            by_workload.setdefault(id(client.workload), {}).setdefault(server, []).append(client)
-    for by_server in by_workload.values():
-        own = [client for beside in by_server.values() for client in beside]
-        has_quorum = any(map(has_majority, peers_of(next(iter(by_server)))))
-        if own[0].workload.reads == "serializable":
-            cut.places += [ClientPlace(client.name, None, "", "serializable") for client in own]
+        if server in links.machines:  # or else it has left the store
+            by_server.setdefault(server, []).append(client)
+    is_serializable = clients[0].workload.reads == "serializable"
+    if is_serializable or all(map(links.is_in_minority, by_server)):
+        reason = "serializable" if is_serializable else "too few"
+        cut.places += [ClientPlace(client.name, None, "", reason) for client in clients]
+        return
+    for server, beside in by_server.items():
+        side = _side_with(groups, server, links.machines[server])
+        if side is None:
             continue
-        if has_quorum and not any(map(has_majority, by_server)):  # nobody would write what the minority misses
-            cut.places += [ClientPlace(client.name, None, "", "too few") for client in own]
-            continue
-        for server, beside in by_server.items():
-            side = _side_with(groups, server, machines[server])
-            if side is None:
-                continue
-            hosts = tuple(seen_from(viewer, in_world(client.cluster, client.name)) for client in beside)
-            unreached = tuple(peer for peer in peers_of(server) if is_lost(server, peer))
-            unheard = tuple(peer for peer in peers_of(server) if is_lost(peer, server))
-            for senders, receivers in ((hosts, unreached), (unheard, hosts)):
-                if senders and receivers:
-                    cut.client_rules.append(replace(rules[0], src=senders, dst=receivers, both=False, outside=()))
-            in_minority = has_quorum and not has_majority(server)
-            cut.places += [ClientPlace(client.name, side, client.server, "server", in_minority) for client in beside]
+        hosts = tuple(seen_from(viewer, in_world(client.cluster, client.name)) for client in beside)
+        cut.client_rules += links.rules_beside(server, hosts)
+        in_minority = links.is_in_minority(server)
+        cut.places += [ClientPlace(client.name, side, client.server, "server", in_minority) for client in beside]
 
 
 def _side_with(groups: Sequence[Names], host: str, machine: str) -> int | None:
