@@ -124,9 +124,7 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
     matching = [r for r in due if of_these_clients(run, r, options)]
     left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
     matching = [r for r in matching if r.number not in unfinished]
-    dealt = set() if options["site"] else dealt_to_minority(run)
-    in_minority = sum(r.number in dealt and in_any_window(r.due, chosen) for r in matching)
-    matching = [r for r in matching if r.number not in dealt]
+    matching, in_minority = _without_minority(run, matching, options)
     requests = [r for r in matching if in_any_window(r.due, chosen)]
     if not requests:
         return None
@@ -149,6 +147,16 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
         too_many=most is not None and (counts["ok"] - late) / len(requests) > most,
         too_long=within is not None and silence.seconds > within,
     )
+
+
+def _without_minority(run: Run, requests: list[Request], options: Options) -> tuple[list[Request], int]:
+    """Leaves out the requests of clients that a cut has dealt to the minority, unless the check names a site. Also
+    returns how many of those would have counted."""
+    if options["site"]:
+        return requests, 0
+    dealt, chosen = dealt_to_minority(run), counted_windows(run, options["during"])
+    left_out = sum(r.number in dealt and in_any_window(r.due, chosen) for r in requests)
+    return [r for r in requests if r.number not in dealt], left_out
 
 
 def _summary(run: Run, found: _Measurement, options: Options) -> str:
