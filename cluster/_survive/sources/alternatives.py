@@ -58,16 +58,22 @@ def check(
         shared = [path for path in kept if len(holders[path]) > 1]
         failing = [path for path in shared if path in unread] if len(shared) < len(kept) else []
         tried = _without_extras([path for path in kept if path not in failing], homes, set(shared) & set(extras))
-        others = [path for path in claims if path not in tried]
-        own = distinct(_widest(path, top, others) for path in tried)
-        named = own[0] if len(own) == 1 and not needs_top else None
-        excluded = [] if named else distinct(_widest(path, top, tried) for path in others)
-        options = [f"--exclude={as_argument(path)}" for path in excluded]
+        named, options = _arguments(top, tried, claims, needs_top=needs_top)
         files = [path for path in kept if len(holders[path]) == 1]
         title = listed([str(home) for home in homes])
         members = frozenset(map(str, kept))
         alternatives.append(Alternative(title, members, named, options, files=files, unread=failing))
     raise Undecided(alternatives, top)
+
+
+def _arguments(top: Path, tried: list[Path], claims: Claims, *, needs_top: bool) -> tuple[Path | None, list[str]]:
+    """Returns the one path that has all that is tried and nothing else, or else the options that exclude the rest."""
+    others = [path for path in claims if path not in tried]
+    own = distinct(_widest(path, top, others) for path in tried)
+    if len(own) == 1 and not needs_top:
+        return own[0], []
+    excluded = distinct(_widest(path, top, tried) for path in others)
+    return None, [f"--exclude={as_argument(path)}" for path in excluded]
 
 
 def _without_extras(paths: list[Path], homes: list[Path], extras: Collection[Path]) -> list[Path]:
