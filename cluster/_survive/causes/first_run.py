@@ -52,6 +52,8 @@ def first_run(application: Application, options: Options, executor: Executor, ru
     ways, notes = ways_to_ask(reading)
     if running is None and (variants := variants_apart(daemon_sets(application))[1:]):
         application = application.without({daemon.ref for group in variants for daemon in group})
+        if unasked := [application.services[ref].name for ref in ways if not application.services[ref].workloads]:
+            notes.append(f"Not asked, because its pods need a host port of others: the Service {listed(unasked)}.")
         ways = {ref: own for ref, own in ways.items() if application.services[ref].workloads}
     if options.judge is not None and not ways:
         options = replace(options, judge=None)

@@ -45,6 +45,12 @@ def deployment(name="web", replicas=2, *, kind="Deployment", labels=None, contai
     return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
 
 
+def agent(name="agent", container=None, **fields):
+    made = deployment(name, kind="DaemonSet", container={"image": "example/agent", **(container or {})}, **fields)
+    del made["spec"]["replicas"]
+    return made
+
+
 def service(name="web", *ports, app=None, **spec):
     spec = {"selector": {"app": app or name}, "ports": list(ports) or [{"port": 80}], **spec}
     return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": spec}
@@ -95,6 +101,8 @@ CAREFUL = {
     "readinessProbe": {"httpGet": {"path": "/", "port": 80}, "periodSeconds": 1},
     "lifecycle": {"preStop": {"sleep": {"seconds": 3}}},
 }
+SURGE = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+HOST_PORT = {"ports": [{"containerPort": 80, "hostPort": 9100}]}
 HASTY = {name: each for name, each in CAREFUL.items() if name != "lifecycle"}
 MOUNTING = CAREFUL | {"volumeMounts": [{"name": "data", "mountPath": "/files"}]}
 WITH_CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}

@@ -30,7 +30,10 @@ from cluster._survive.trials.harm import Harm
 from cluster._survive.trials.observation import Observation, PodLife
 from tests.cluster.survive.applications import (
     CAREFUL,
+    HOST_PORT,
     SHIPPED,
+    SURGE,
+    agent,
     application,
     deployment,
     job,
@@ -45,16 +48,8 @@ AGENT, TITLE = Ref("DaemonSet", "default", "agent"), "DaemonSet agent"
 PROBE = {"httpGet": {"path": "/healthz", "port": 80}, "periodSeconds": 2}
 SMALL = {"resources": {"requests": {"cpu": "10m"}}}
 EVERYWHERE = {"priorityClassName": "system-node-critical", "tolerations": [{"operator": "Exists"}]}
-SURGE = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
-HOST_PORT = {"ports": [{"containerPort": 80, "hostPort": 9100}]}
 LEFT = Harm("down", 0, 1 / 6, 60.0, 60.0, recovered=False, nodes=1, of_nodes=6)
 BRIEF = Harm("degraded", 0, 1 / 6, 2.0, 2.0, nodes=1, of_nodes=6)
-
-
-def agent(name="agent", container=None, **fields):
-    made = deployment(name, kind="DaemonSet", container={"image": "example/agent", **(container or {})}, **fields)
-    del made["spec"]["replicas"]
-    return made
 
 
 def setup_of(*objects, **options):

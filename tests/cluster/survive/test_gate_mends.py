@@ -18,8 +18,11 @@ from cluster._survive.report.sentences import report_of
 from tests.cluster.survive.applications import (
     CAREFUL,
     HASTY,
+    HOST_PORT,
     MOUNTING,
+    SURGE,
     WITH_CLAIM,
+    agent,
     apart,
     budget,
     claim,
@@ -59,7 +62,13 @@ PATCHES = {
     "blocking-budget": ("drain", web(1, beside=[budget(minAvailable=1)])),
     "budget-cannot-count": ("upgrade", web(beside=[budget(), job()])),
     "publishes-not-ready": ("delete", [web()[0], service(publishNotReadyAddresses=True)]),
+    "daemon-no-priority": ("pressure", [agent("web")]),
+    "daemon-no-toleration": ("taint", [agent("web")]),
+    "daemon-no-probe": ("broken-rollout", [agent("web")]),
+    "daemon-max-unavailable": ("lost-node-rollout", [agent("web")]),
+    "daemon-surge-host-port": ("rollout", [agent("web", HOST_PORT, updateStrategy=SURGE)]),
 }
+STALLS = ("attached-volume", "daemon-max-unavailable", "daemon-surge-host-port")
 ON_CONTAINERS = {"liveness-asks-dependency": "away", "sidecar-ends-first": "delete"}
 """tests/proc/test_survive.py tries these."""
 ONLY_ADVICE = (
@@ -104,7 +113,7 @@ def test_every_kind_with_a_mend_of_its_own_has_a_case():
 def test_our_diff_passes_and_taking_it_back_fails(kind):
     after = assert_diff_passes_and_its_reverse_fails(kind, *PATCHES[kind], second_replicas=["web"])
     costs = [text.rpartition(". ")[2] for text in report_of(after).warnings]
-    assert costs == ["That is the cost of a rollout that ends."] * (kind == "attached-volume")
+    assert costs == ["That is the cost of a rollout that ends."] * (kind in STALLS)
     assert after.gate.mended
 
 
