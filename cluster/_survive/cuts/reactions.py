@@ -63,6 +63,9 @@ class Reactions:
         if not evicted:
             tainted = {state.node for state in self._in_cut if state.evicts}
             return replace(fate, reaction="tolerates" if tainted.intersection(nodes) else "not-evicted")
+        return self._after_eviction(ref, fate, evicted)
+
+    def _after_eviction(self, ref: Ref, fate: Fate, evicted: Sequence[PodLife]) -> Fate:
         workload = self._application.workloads.get(ref)
         clock = Clock.of(self._seen, self._length, [workload] if workload else [])
         first = min(pod.deleted for pod in evicted)

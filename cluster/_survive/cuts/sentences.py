@@ -59,31 +59,42 @@ def summary(answer: Answer) -> list[str]:
 def _given_up(answer: Answer) -> Iterator[str]:
     served = [pair for cut in answer.made for pair in cut.serving_side.services.items()]
     lost = [(name, got) for name, got in served if answer.is_lost(name, got)]
-    for_good = distinct(name for name, got in lost if got.outcome == "down")
-    in_part = distinct(name for name, got in lost if got.outcome == "partly" and name not in for_good)
-    for_a_time = [(name, got) for name, got in lost if name not in (*for_good, *in_part)]
-    losses = []
-    if for_good:
-        losses.append(f"{listed(for_good)} until the cut heals")
-    if in_part:
-        losses.append(f"a part of the requests to {listed(in_part)} until the cut heals")
-    if for_a_time:
-        longest = duration(max(got.longest_silence for _, got in for_a_time))
-        losses.append(f"{listed(distinct(name for name, _ in for_a_time))} for up to {longest}")
-    if losses:
-        yield f"In a partition, the application gives up {', and '.join(losses)}."
+    if lost:
+        yield f"In a partition, the application gives up {', and '.join(_losses(lost))}."
     elif served:
         yield "In a partition, the application gives up no Service, except behind the cut."
     else:
         yield "No Service was asked, so this answer is about the application's pods alone."
     names = {name for name, _ in lost}
-    if callers := _callers_of(names, answer.needs):
-        needed = listed(distinct(each for name in callers for each in answer.needs[name] if each in names))
+    yield from _dependants(names, answer.needs)
+    yield from _degraded([(name, got) for name, got in served if got.outcome == "recovers" and name not in names])
+
+
+def _losses(lost: Sequence[tuple[str, Availability]]) -> Iterator[str]:
+    """Yields a clause for each kind of loss. A Service stands only in its worst one."""
+    for_good = distinct(name for name, got in lost if got.outcome == "down")
+    in_part = distinct(name for name, got in lost if got.outcome == "partly" and name not in for_good)
+    for_a_time = [(name, got) for name, got in lost if name not in (*for_good, *in_part)]
+    if for_good:
+        yield f"{listed(for_good)} until the cut heals"
+    if in_part:
+        yield f"a part of the requests to {listed(in_part)} until the cut heals"
+    if for_a_time:
+        longest = duration(max(got.longest_silence for _, got in for_a_time))
+        yield f"{listed(distinct(name for name, _ in for_a_time))} for up to {longest}"
+
+
+def _dependants(lost: set[str], needs: Mapping[str, Sequence[str]]) -> Iterator[str]:
+    if callers := _callers_of(lost, needs):
+        needed = listed(distinct(each for name in callers for each in needs[name] if each in lost))
         yield f"{_verb(callers, 'depends', 'depend')} on {needed}, and may fail meanwhile too."
-    if degraded := [(name, got) for name, got in served if got.outcome == "recovers" and name not in names]:
-        share = percent(1 - min(_least_share(got) for _, got in degraded))
-        longest = duration(max(got.answers_from or 0.0 for _, got in degraded))
-        losing = _verb(distinct(name for name, _ in degraded), "loses", "lose")
+
+
+def _degraded(recovered: Sequence[tuple[str, Availability]]) -> Iterator[str]:
+    if recovered:
+        share = percent(1 - min(_least_share(got) for _, got in recovered))
+        longest = duration(max(got.answers_from or 0.0 for _, got in recovered))
+        losing = _verb(distinct(name for name, _ in recovered), "loses", "lose")
         yield f"In the first {longest}, {losing} up to {share} of the requests."
 
 

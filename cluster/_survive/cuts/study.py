@@ -176,7 +176,7 @@ class _Runs:
         )
 
     def _side(self, side: str, machines: Sequence[str], seen: Observation, length: float) -> Side:
-        services, sites = {}, set()
+        services, sites = {}, set[str]()
         for service in map(self._application.services.__getitem__, self._setup.questions):
             asked = seen.requests.get(service.name if service.is_local else side_name(service, side), [])
             requests = [request for request in asked if request.site in machines]

@@ -75,7 +75,7 @@ PREFIX = "cut-"
 def partition_in(run: Run) -> PartitionRecord | None:
     if not run.meta.scenario.startswith(PREFIX):
         return None
-    cut = next((fault for fault in run.strikes if fault.action == "partition"), None)
+    cut = next((fault for fault in run.strikes if fault.groups), None)
     return PartitionRecord(
         groups=tuple(map(tuple, cut.groups)) if cut else (),
         healed=cut.until if cut and cut.until is not None else math.inf,
