@@ -72,7 +72,7 @@ def obstacle(whole: Setup, fault: str, daemon: Workload) -> str:
     """Returns why a fault cannot be tried on a DaemonSet, or ""."""
     kind = DAEMON_FAULTS[fault]
     if whole.is_running and fault != ROLLOUT:
-        return "the nodes and images of a running cluster are left as they are; give `survive` the manifests for that"
+        return "that would change the nodes or images of your running cluster"
     if whole.stage.workers < 2 and kind.replaces_pods and fault != ROLLOUT:
         return "the cluster has one worker"
     return "" if kind.fits(whole, daemon) else kind.unfit

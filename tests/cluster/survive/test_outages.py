@@ -137,7 +137,7 @@ def test_clients_on_the_nodes_suffer_a_local_traffic_policy(tmp_path):
     agents = deployment(kind="DaemonSet", container=CAREFUL)
     del agents["spec"]["replicas"]
     survival = survive(application(agents, service(internalTrafficPolicy="Local")), tmp_path, "rollout", nodes=2)
-    assert [each.cause for each in survival.findings] == ["local-traffic-policy"]
+    assert [each.cause for each in survival.findings] == ["local-traffic-policy", "daemon-start"]
     assert survival.table["rollout"]["web"].harm.share == 1.0
 
 

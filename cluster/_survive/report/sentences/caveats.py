@@ -34,7 +34,7 @@ def method(survival: Survival) -> Iterator[str]:
     if survival.services:
         yield f"A Service was down if it gave no answer for {duration(survival.within)} or more{others}."
     if survival.nodes.table:
-        yield "A DaemonSet was down if a Ready node still lacked its ready pod when that had had the time to start."
+        yield "A DaemonSet was down if a Ready node still lacked its ready pod after the time that a start needs."
     reasons = {name: role.entrance for name, role in survival.roles.items() if role.entrance and not role.is_guess}
     for reason, names in grouped(reasons, reasons.get).items():
         yield f"Taken for an entrance, because {reason}: {listed(names)}."
