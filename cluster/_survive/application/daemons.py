@@ -25,7 +25,7 @@ NEW_WORKER = {"cpu": 4000, "memory": 8 << 30, "ephemeral-storage": 100 << 30}
 _ASSUMED_PRIORITY = 1_000_000
 _OF_EVERY_NODE = ("kubernetes.io/os", "kubernetes.io/arch")
 _OF_NO_POOL = ("node-role.kubernetes.io/", "node.kubernetes.io/", "node.cloudprovider.", "CriticalAddonsOnly")
-"""Who tolerates these taints wants more nodes, and has not chosen some."""
+"""A toleration of one of these taints asks for more nodes, and chooses no pool."""
 
 
 def daemon_sets(application: Application) -> list[Workload]:

@@ -52,9 +52,7 @@ def first_run(application: Application, options: Options, executor: Executor, ru
     ways, notes = ways_to_ask(reading)
     if running is None and (variants := variants_apart(daemon_sets(application))[1:]):
         application = application.without({daemon.ref for group in variants for daemon in group})
-        if unasked := [application.services[ref].name for ref in ways if not application.services[ref].workloads]:
-            notes.append(f"Not asked, because its pods need a host port of others: the Service {listed(unasked)}.")
-        ways = {ref: own for ref, own in ways.items() if application.services[ref].workloads}
+        ways = _with_pods(application, ways, notes)
     if options.judge is not None and not ways:
         options = replace(options, judge=None)
         notes.append("Your judge was not run, because no Service was asked.")
@@ -81,6 +79,13 @@ def first_run(application: Application, options: Options, executor: Executor, ru
         _try_the_judge(setup, options.judge, executor)
         runs += 1
     return FirstRun(setup, seen, replace(reading, silent=silent), (*notes, *stage.notes, *_gaps(setup)), runs)
+
+
+def _with_pods(application: Application, ways: Ways, notes: list[str]) -> Ways:
+    """Leaves out the Services of the variants of a DaemonSet that run apart, and adds a note on them."""
+    if unasked := [application.services[ref].name for ref in ways if not application.services[ref].workloads]:
+        notes.append(f"Not asked, because its pods need a host port of others: the Service {listed(unasked)}.")
+    return {ref: own for ref, own in ways.items() if application.services[ref].workloads}
 
 
 def _try_the_judge(setup: Setup, judge: Judge, executor: Executor) -> None:

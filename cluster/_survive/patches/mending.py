@@ -83,8 +83,7 @@ def mend(
     """Keeps the diff, and returns it with the `values` of its draft.
 
     `application` includes the workloads that did not start."""
-    found = (lead for prover in provers for lead in prover.leads.values())
-    leads = {lead.identity.short: lead for lead in found if lead.mend.patches}
+    leads = _with_patches(provers)
     if editor is None or not leads:
         return None, {}
     proved = application.patched(patch for lead in leads.values() for patch in lead.mend.patches)
@@ -97,15 +96,27 @@ def mend(
         if not included:
             return Diff("", "", (), left_out), {}
         changed = differing(draft.application, proved)
-        failures: dict[Cause, str] = {}
-        for prover in provers:
-            if own := [lead for lead in included.values() if lead.cause in prover.leads]:
-                failures |= prover.prove_diff(draft.application, changed, own, f"diff-{number}")
+        failures = _failures(provers, draft.application, changed, included.values(), f"diff-{number}")
         if not failures:
             executor.keep(DIFF, _preamble(included) + draft.diff)
             return Diff(DIFF, draft.root, tuple(included), left_out, bool(changed)), draft.values
         left_out |= {id: failures[lead.cause] for id, lead in included.items() if lead.cause in failures}
     return Diff("", "", (), dict.fromkeys(leads, "no set of the patches could be proved in this form") | left_out), {}
+
+
+def _with_patches(provers: Sequence[DiffProver]) -> dict[str, Lead]:
+    found = (lead for prover in provers for lead in prover.leads.values())
+    return {lead.identity.short: lead for lead in found if lead.mend.patches}
+
+
+def _failures(
+    provers: Sequence[DiffProver], rendered: Application, changed: Collection[Ref], leads: Collection[Lead], name: str
+) -> dict[Cause, str]:
+    failures: dict[Cause, str] = {}
+    for prover in provers:
+        if own := [lead for lead in leads if lead.cause in prover.leads]:
+            failures |= prover.prove_diff(rendered, changed, own, name)
+    return failures
 
 
 def _preamble(included: Mapping[str, Lead]) -> str:

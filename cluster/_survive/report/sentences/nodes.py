@@ -29,7 +29,11 @@ def harm_sentences(survival: Survival) -> Iterator[str]:
             yield f"Nodes lacked {names} only where no manifest prevents that."
         else:
             yield f"No node lacked {names}."
-    stuck = _blocked(survival, ROLLOUT)
+    yield from _stall_sentences(survival)
+
+
+def _stall_sentences(survival: Survival) -> Iterator[str]:
+    table, stuck = survival.nodes.table, _blocked(survival, ROLLOUT)
     if stuck:
         yield f"A rollout of {_named(stuck)} never reaches the nodes."
     if held := [name for name in _blocked(survival, LOST_NODE_ROLLOUT) if name not in stuck]:
