@@ -133,13 +133,16 @@ def test_a_wrong_command_or_a_hidden_option_is_found():
     assert [unknown_words(words) for words in command_lines(page)] == [["--name"], ["stats"], []]
 
 
-def test_survive_prints_what_the_readme_shows(tmp_path, monkeypatch, capsys):
+@pytest.mark.parametrize(("number", "status"), [(0, 1), (1, 0), (2, 1)], ids=["cap", "daemonset", "shop"])
+def test_own_manifests_give_what_the_readme_shows(number, status, tmp_path, monkeypatch, capsys):
     """In the README, `...` stands for any text, and the terminal decides where lines break."""
-    command, _, shown = README.rpartition("```console\n")[2].partition("```")[0].partition("\n")
-    shutil.copytree(ROOT / "scenarios/shop", tmp_path / "scenarios/shop")
+    _, cap, daemonset, shop = README.rpartition("```console\n")[2].partition("```")[0].split("$ ")
+    command, _, shown = (cap, daemonset, shop)[number].partition("\n")
+    for folder in ("scenarios/shop", "scenarios/manifests"):
+        shutil.copytree(ROOT / folder, tmp_path / folder)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "120")
-    assert main(command.split()[3:]) == 1
+    assert main(command.split()[2:]) == status
     printed, parts = " ".join(capsys.readouterr().out.split()), " ".join(shown.split()).split("...")
     assert re.fullmatch(".*".join(re.escape(part.strip()) for part in parts), printed), printed
 

@@ -90,7 +90,7 @@ def test_the_promises_are_in_make_test_and_no_shipped_scenario_waits_for_the_soa
     assert set(collected(ROOT, "--tier", "fast", *paths)) >= {
         "all_expectations_hold_on_real_processes_and_a_second_tour_does_not_disturb_them",
         "the_three_experiments_print_what_the_readme_shows",
-        "survive_prints_what_the_readme_shows",
+        *(f"own_manifests_give_what_the_readme_shows[{name}]" for name in ("cap", "daemonset", "shop")),
         "the_whole_page_works_without_kubectl",
         "layers",
         *(f"{shipped}[0-{name}]" for name in scenarios.split()),

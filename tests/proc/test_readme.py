@@ -1,4 +1,4 @@
-"""The README's experiments print what it shows. test_tour.py has its first command, and test_docs.py its `survive`."""
+"""The README's experiments print what it shows. test_tour.py has its first command, and test_docs.py the last three."""
 
 import re
 
@@ -15,8 +15,8 @@ def test_the_three_experiments_print_what_the_readme_shows(tmp_path):
 
 
 def type_experiments(tmp_path, world):
-    *steps, survive = (in_world(step, world) for step in steps_of("README.md"))
-    assert " survive " in survive.command
+    *steps, _, _, _ = (in_world(step, world) for step in steps_of("README.md"))
+    assert " down " in steps[-1].command
     printed = {}
     with clone_in(tmp_path) as clone:
         for step in steps:
