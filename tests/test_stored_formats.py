@@ -45,6 +45,7 @@ MODULES = {
     "verdict": "cluster._experiments.report.verdict",
     "answer of survive": "cluster._survive.report.result",
     "`survive.yaml`": "cluster._survive.command.settings",
+    "answer of `cap -f`": "cluster._survive.cuts.json_data",
     "hunt on real containers": "cluster._library.real_hunt.folder",
     "bundle of a crash state": "cluster._experiments.execution.crash_states.bundle",
     "history in JSON lines": "cluster._experiments.history.record",
