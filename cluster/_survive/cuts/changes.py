@@ -72,5 +72,7 @@ class _Attempt:
         # The replacement of a pod that was evicted meanwhile is not the further pod.
         pods = self._pods.get(workload.ref, [])
         added = sum(began < pod.ready_since < self._healed for pod in pods)
+        if workload.ref.kind == "StatefulSet":  # it replaces no pod that is still terminating behind the cut
+            return "works" if added else "stalls"
         evicted = sum(began < pod.deleted < self._healed for pod in pods)
         return "works" if added > evicted else "stalls"

@@ -177,6 +177,14 @@ def test_a_zone_leaves_each_kind_of_workload_to_its_own_fate(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_parallel_stateful_set_is_scaled_while_its_evicted_pod_waits(tmp_path):
+    db = apps.deployment("db", 1, kind="StatefulSet", pod=hasty(), podManagementPolicy="Parallel")
+    (worker,) = cut(tmp_path, db, apps.service("db"), kinds=("worker",)).cuts
+    assert worker.workloads["StatefulSet db"].reaction == "waits-for-pod"
+    assert worker.sides["majority"].changes["StatefulSet db"]["scaling"] == "works"
+
+
+@pytest.mark.slow
 def test_a_change_that_fails_anyway_is_not_blamed_on_the_cut(tmp_path):
     web = apps.deployment(container=apps.CAREFUL, pod=hasty() | apps.apart("topology.kubernetes.io/zone"))
     (worker,) = cut(tmp_path, web, apps.service(), kinds=("worker",)).cuts
