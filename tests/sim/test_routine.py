@@ -2,6 +2,7 @@
 
 import asyncio
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 import yaml
@@ -18,6 +19,8 @@ from cluster._world.sim import SimWorld
 from tests.cluster.survive import applications as apps
 
 SKIPPING = {"masters": 1, "workers": 1, "profile": "kubernetes", "skipRoutine": True}
+
+THREE_MASTERS = {"masters": 3, "timers": {"heartbeat-interval": "500ms", "election-timeout": "2500ms"}}
 
 
 def scenario(cluster=(), **fields):
@@ -140,10 +143,72 @@ def test_what_needs_the_routine_is_refused(fields, said):
 
 
 @pytest.mark.slow
-def test_a_leader_with_standbys_goes_on_renewing_its_lease():
-    unchanged = {"await": "leader:controller-manager changed", "expect": "never", "within": "20s"}
-    run = simulate(scenario({"masters": 3, "workers": 1, "profile": "kubernetes"}, timeline=[unchanged]), 0)
+def test_no_standby_takes_the_lease_of_a_leader_that_skips_its_renewals():
+    unchanged = {"await": "leader:controller-manager changed", "expect": "never", "within": "60s"}
+    run = simulate(scenario(THREE_MASTERS, timeline=[unchanged]), 0)
     assert [moment.outcome for moment in run.moments if moment.role == "await"] == ["ok"]
+
+
+@pytest.mark.slow
+def test_settled_masters_skip_their_leases_and_a_standby_still_waits_for_the_whole_lease():
+    cut = {"partition": {"between": [["machine of leader:controller-manager"], ["rest"]]}}
+    timeline = [cut, {"wait": "60s"}, {"pause": "leader:controller-manager"}, {"wait": "25s"}]
+    run = simulate(replace(scenario(THREE_MASTERS, timeline=timeline, duration="86s"), awaits_recovery=False), 0)
+    began, paused = (fault.since for fault in run.strikes)
+    of_managers = [record for record in run.records if record[2].startswith("controller-manager")]
+    assert {"lease.renew", "lease.get"} <= set(sent(of_managers, began + 20, began + 30))
+    assert not [kind for kind in sent(of_managers, began + 45, paused) if kind.endswith((".renew", ".get", ".watch"))]
+    takeovers = [r[0] for r in of_managers if r[4] == "role" and r[5]["role"] == "leader" and r[0] > began]
+    assert len(takeovers) == 2
+    assert 15 <= takeovers[1] - paused <= 15 + 2 * 4.4  # a standby reads at least every 4.4 s
+
+
+@pytest.mark.parametrize(
+    ("rules", "leader_skips", "minority"),
+    [
+        ([], True, []),
+        ([Partition(("master-0",), ("master-1", "master-2"))], True, ["0"]),
+        ([Partition(("master-0",), ("master-1",))], False, []),
+        ([Partition(("master-0",), ("master-1", "master-2"), both=False)], False, []),
+        ([Partition(("0",), ("1", "2"), kinds=("lease.*",))], False, []),
+    ],
+)
+def test_masters_settle_only_on_sides_that_reach_nothing_of_each_other(rules, leader_skips, minority):
+    routines = {}
+
+    async def idle(host):
+        routines[host.name] = host.routine
+        await asyncio.sleep(1000)
+
+    async def watch(world):
+        world.skip_routine(has_standbys=True)
+        for name in "012":
+            world.add(name, f"master-{name}", idle)
+        await asyncio.sleep(1)
+        renewals, reads = routines["1"].as_leader("lease"), routines["2"].as_standby("lease")
+        retries = {name: routine.without_quorum() for name, routine in routines.items()}
+        for rule in rules:
+            await world.fault(rule)
+        renewals.note_success()
+        await asyncio.sleep(40)
+        assert not reads.is_skipping()  # nobody has renewed since they settled
+        renewals.note_success()
+        assert renewals.is_skipping() == reads.is_skipping() == leader_skips
+        assert [name for name, timer in retries.items() if timer.is_skipping()] == minority
+        await world.pause("1")
+        assert not any(timer.is_skipping() for timer in (reads, *retries.values()))
+
+    with SimWorld(0) as world:
+        world.run(watch(world))
+
+
+@pytest.mark.slow
+def test_a_run_that_awaits_no_recovery_ends_with_its_healing():
+    lost = scenario(timeline=[{"isolate": "worker-0"}, {"await": "nodes notready >= 1", "within": "70s"}])
+    whole, brief = (simulate(replace(lost, awaits_recovery=awaits), 0) for awaits in (True, False))
+    assert brief.meta.complete
+    assert brief.strikes[0].until == whole.strikes[0].until
+    assert brief.meta.seconds < brief.strikes[0].until + 0.1 < whole.meta.seconds
 
 
 def test_a_written_scenario_keeps_the_setting_and_stays_in_the_simulator():

@@ -67,5 +67,6 @@ def _check_alike(one: Scenario, other: Scenario, warmed: int) -> None:
 def _beginning(scenario: Scenario, warmed: int) -> tuple[Scenario, bool]:
     """Returns all that a run depends on until so many entries of its warm-up are over."""
     unnamed = replace(scenario, name="", title="", text="", warm_up=scenario.warm_up[:warmed])
+    unnamed = replace(unnamed, awaits_recovery=True)
     is_asked = any(workload.asks_service for workload in scenario.workloads)
     return replace(unnamed, workloads=(), timeline=(), seconds=0.0, settle=0.0, checks=()), is_asked

@@ -212,7 +212,7 @@ class Runner:
             from cluster._experiments.execution.inspection.recovery import recover
 
             await recover(self.context, self.context.inspector)
-        if self.log.problem:
+        if self.log.problem or not self.scenario.awaits_recovery:
             return
         try:
             await cluster_setup.wait_ready(self.context, self._observer)

@@ -379,6 +379,8 @@ class Scenario:
     """The mechanisms that it means to test, each of which must have had work."""
     states_settle: bool = field(default=False, compare=False)
     """Whether the file states `settle`, though perhaps with the default value."""
+    awaits_recovery: bool = True
+    """Whether the run waits after the healing until the nodes and the steady state are back. No file states it."""
 
     @property
     def waits_for_checks(self) -> bool:

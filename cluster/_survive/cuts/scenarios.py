@@ -210,7 +210,10 @@ class Writer:
             document["cluster"]["masters"] = 3
             if not self._setup.is_real:
                 document["cluster"]["timers"] = dict(_CALM_STORE)
-        return Trial(name, "cut", moment, (), document, objects=self._setup.stage.file)
+        is_decided_in_cut = bool(cut and change)
+        return Trial(
+            name, "cut", moment, (), document, objects=self._setup.stage.file, awaits_recovery=not is_decided_in_cut
+        )
 
 
 def _as_workload(job: dict[str, Any]) -> Workload:

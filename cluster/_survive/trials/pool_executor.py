@@ -110,7 +110,7 @@ class PoolExecutor:
         if not means.is_real:
             steady = files, {field: value for field, value in document.items() if field not in _AFTER_STEADY}
             checkpoints = list(map(self._cache.name_for, [steady, *document.get("warmUp", ())]))
-            arguments |= {"document": document, "checkpoints": checkpoints}
+            arguments |= {"document": document, "checkpoints": checkpoints, "awaits_recovery": trial.awaits_recovery}
             return Order(name, document["seed"], "", arguments=arguments)
         cluster, images = str(means.cluster) if trial.is_running else "", str(find_images(means.home))
         arguments |= {"target": _REAL.target, "name": trial.name, "cluster": cluster, "images": images}

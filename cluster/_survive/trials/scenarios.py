@@ -39,6 +39,8 @@ class Trial:
     """It takes place in the user's running cluster."""
     objects: str = ""
     """The name of the file with its objects."""
+    awaits_recovery: bool = True
+    """Without it, nothing after the healing is read, and a simulation ends there."""
 
     @property
     def address(self) -> Ref | None:

@@ -47,7 +47,8 @@ def _scenario_of(order: Order) -> Scenario:
     os.environ.update(order["variables"])
     document = order["document"]
     scenario = reader.of_data({**document, "cluster": {**document["cluster"], "objects": []}}, "the trial")
-    return replace(scenario, shape=replace(scenario.shape, objects=_objects_in(*order["files"].items())))
+    shape = replace(scenario.shape, objects=_objects_in(*order["files"].items()))
+    return replace(scenario, shape=shape, awaits_recovery=order.get("awaits_recovery", True))
 
 
 @lru_cache(1)
