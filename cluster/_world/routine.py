@@ -25,6 +25,9 @@ class RoutineTimer:
         """Returns the latest time on the caller's loop at which the routine was skipped, and so counts as done."""
         return -inf
 
+    def note_success(self) -> None:
+        """Says that the routine was just done and has succeeded. The timer of a Lease skips only after that."""
+
     def call_later(self, period: float, callback: Callable[[], object]) -> None:
         """Calls back after one period. While the routine is skipped, it waits for more periods, and keeps the phase."""
         asyncio.get_running_loop().call_later(period, callback)
@@ -45,6 +48,18 @@ class Routine:
 
     def on_machine(self) -> RoutineTimer:
         """Returns the timer for work that depends only on this machine's hosts, such as a lone master's."""
+        return _NEVER_SKIPPING
+
+    def as_leader(self, lease: str) -> RoutineTimer:
+        """Returns the timer for the renewals of this Lease."""
+        return _NEVER_SKIPPING
+
+    def as_standby(self, lease: str) -> RoutineTimer:
+        """Returns the timer for reading this Lease. It skips only while another master's leader skips its renewals."""
+        return _NEVER_SKIPPING
+
+    def without_quorum(self) -> RoutineTimer:
+        """Returns the timer for retries that fail for as long as this host's master is cut off from most others."""
         return _NEVER_SKIPPING
 
 

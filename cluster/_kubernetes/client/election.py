@@ -141,6 +141,10 @@ class Candidate:
         if self.leading_since is not None:
             self.leading_since = max(self.leading_since, time)
 
+    def count_as_seen(self, time: float) -> None:
+        """Restarts the wait of rule 1 as a renewal at this time would, if a simulation has skipped those."""
+        self.observed_at = max(self.observed_at, time)
+
     def stop_leading(self) -> None:
         if self.leading_since is not None:
             self.last_renewal = self.leading_since
@@ -214,7 +218,8 @@ class Elector:
         self._name = name
         self._subject = "leader:" + _COMPONENTS.get(name, name.removeprefix("kube-"))
         self._timing = timing
-        self._renewals = host.routine.on_machine()
+        self._renewals = host.routine.as_leader(name)
+        self._reads = host.routine.as_standby(name)
         self._timers = TimerNotes(host)
         self.candidate = self._new_candidate(self._new_identity())
         client.fence = self._fence
@@ -264,7 +269,7 @@ class Elector:
                 seen = self.candidate.holder
                 self._note("standby")
             self._note_takeover()
-            await asyncio.sleep(self._standby_pause())
+            await self._reads.sleep(self._standby_pause())
         self._timers.end_all()
 
     def _note_takeover(self) -> None:
@@ -346,6 +351,7 @@ class Elector:
                         due = self._next_renewal(loop.time())
                         overdue.cancel()
                         self._timers.end(LEASE)
+                        self._renewals.note_success()
             except TimeoutError:
                 return
 
@@ -375,6 +381,7 @@ class Elector:
             if candidate.leading_since is not None and not candidate.has_rival and await self._try_write(stretch):
                 return True
             candidate.observe(await self._read(), loop.time())
+            candidate.count_as_seen(self._reads.skipped_until())
             return candidate.may_take(loop.time()) and await self._try_write(stretch)
         except StatusError:
             return False

@@ -34,6 +34,8 @@ class Reflector:
         self._retries: WatchRetries | None = None
         self._pause: asyncio.Timeout | None = None
         self._reported = ""
+        self._is_unserved = False
+        """Whether the last list or watch has failed because no apiserver could serve it."""
 
     @property
     def has_synced(self) -> bool:
@@ -45,13 +47,15 @@ class Reflector:
 
     async def run(self) -> None:
         """For ever. Retries after errors that may pass or may not affect another apiserver; raises others."""
+        retries = self.client.rpc.host.routine.without_quorum()
         while True:
             retry = await self._list_and_watch()
             self.relist |= retry.relist
+            is_in_vain = self._is_unserved and retry.after > 0 and retries.is_skipping()
             try:
                 with suppress(TimeoutError):
                     async with asyncio.timeout(None) as self._pause:
-                        await asyncio.sleep(retry.after)
+                        await (retries.sleep if is_in_vain else asyncio.sleep)(retry.after)
             finally:
                 self._pause = None
 
@@ -81,9 +85,11 @@ class Reflector:
 
     async def _reason_of_failure(self, step: Callable[[], Awaitable[None]]) -> str:
         """Runs the step, and returns the reason of its error, or "". Raises an error that would never pass."""
+        self._is_unserved = False
         try:
             await step()
         except StatusError as error:
+            self._is_unserved = error.reason not in EXPIRED
             if error.reason in EXPIRED:
                 self.client.rpc.host.mark("watch-relisted")
             elif not error.retry and error.reason not in ("Timeout", "InternalError"):

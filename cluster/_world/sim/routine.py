@@ -2,23 +2,29 @@
 
 Some hosts skip the routine among them while all of them run and no rule concerns them. From the moment of a fault until
 `RECOVERY` seconds after its end they do all of it. So they notice the fault, and what it has lost, by their own means.
+
+Several masters also skip some routine during a partition, once they have *settled*: all of them run, they fall into
+sides that reach nothing of each other, and no process or rule has changed for `RECOVERY` seconds. Say that the leading
+one of three is cut off at 0 s. A standby takes its Lease at 19 s and renews it until 30 s. From then on nobody renews
+or reads that Lease, and the lone master does not retry its watches. The healing lets all go on in their old phases.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextvars import Context, copy_context
 from itertools import permutations
 from math import inf
 
-from cluster._world.faults import ApiFault, DiskFault, Link
+from cluster._world.faults import ApiFault, DiskFault, Link, Partition
 from cluster._world.host import Address
 from cluster._world.routine import Routine, RoutineTimer
 from cluster._world.sim.host import SimHost, SimNetwork
 
 RECOVERY = 30.0
 """This is longer than a stream needs to break, and than a leader needs to lose its Lease, in every profile."""
+_MASTER = "master-"
 
 
 class RoutineTimers:
@@ -28,6 +34,9 @@ class RoutineTimers:
         self.network = network
         self.has_standbys = has_standbys
         self._timers: dict[tuple[Address, ...], _SkippingTimer] = {}
+        self._leases: dict[str, _LeaseTimer] = {}
+        self._minorities: dict[str, _SkippingTimer] = {}
+        """The timers of the masters' retries, by machine."""
 
     def among(self, hosts: Sequence[Address]) -> RoutineTimer:
         key = tuple(sorted(hosts))
@@ -35,10 +44,52 @@ class RoutineTimers:
             self._timers[key] = _SkippingTimer(self.network, is_faulty=self._is_faulty(key))
         return self._timers[key]
 
+    def for_lease(self, name: str) -> RoutineTimer:
+        if name not in self._leases:
+            self._leases[name] = _LeaseTimer(self.network, is_faulty=True)
+            self._leases[name].update(is_faulty=not self._sides())
+        return self._leases[name]
+
+    def without_quorum(self, machine: str) -> RoutineTimer:
+        if machine not in self._minorities:
+            self._minorities[machine] = _SkippingTimer(self.network, is_faulty=True)
+            self._minorities[machine].update(is_faulty=not _is_in_minority(machine, self._sides()))
+        return self._minorities[machine]
+
     def update(self) -> None:
         """Call it whenever a process or a rule has changed."""
         for hosts, timer in self._timers.items():
             timer.update(is_faulty=self._is_faulty(hosts))
+        if not self.has_standbys:
+            return
+        for timer in (*self._leases.values(), *self._minorities.values()):
+            timer.update(is_faulty=True)  # after any change, the masters have to settle again
+        sides = self._sides()
+        for timer in self._leases.values():
+            timer.update(is_faulty=not sides)
+        for machine, timer in self._minorities.items():
+            timer.update(is_faulty=not _is_in_minority(machine, sides))
+
+    def _sides(self) -> dict[str, frozenset[str]]:
+        """Returns for each master those on its side. It is empty if any other fault keeps them from settling."""
+        network, rules = self.network, self.network.rules.rules
+        hosts = [host for host in network.hosts.values() if _is_of_master(host)]
+        if network.loop.drifting or not all(map(_runs, hosts)):
+            return {}
+        if not all(isinstance(rule, Partition) and rule.both and not rule.kinds for rule in rules):
+            return {}
+
+        def reaches(src: SimHost, dst: SimHost) -> bool:
+            link = Link(src.name, src.machine.name, dst.name, dst.machine.name)
+            return not any(rule.matches_link(link) for rule in rules)
+
+        reached = {src.name: frozenset(dst.machine.name for dst in hosts if reaches(src, dst)) for src in hosts}
+        for src, dst in permutations(hosts, 2):
+            is_same_side = reached[src.name] == reached[dst.name]
+            is_split = src.machine is dst.machine and not is_same_side
+            if is_split or reaches(src, dst) != is_same_side:
+                return {}
+        return {host.machine.name: reached[host.name] for host in hosts}
 
     def _is_faulty(self, names: Sequence[Address]) -> bool:
         network, rules = self.network, self.network.rules.rules
@@ -48,6 +99,14 @@ class RoutineTimers:
             return True
         ends = [(name, network.hosts[name].machine.name) for name in names]
         return any(rule.matches_link(Link(*src, *dst)) for rule in rules for src, dst in permutations(ends, 2))
+
+
+def _is_of_master(host: SimHost) -> bool:
+    return host.machine.name.startswith(_MASTER) and not host.is_client
+
+
+def _is_in_minority(machine: str, sides: Mapping[str, frozenset[str]]) -> bool:
+    return machine in sides and 2 * len(sides[machine]) <= len(sides)
 
 
 def _runs(host: SimHost | None) -> bool:
@@ -65,10 +124,21 @@ class SkippedRoutine(Routine):
         return self._timers.among((self._host.name, peer))
 
     def on_machine(self) -> RoutineTimer:
-        if self._timers.has_standbys:  # a standby would take the Lease of a leader that skips its renewals
+        if self._timers.has_standbys:  # the work of such a master depends on the others
             return super().on_machine()
         hosts = (each for each in self._timers.network.hosts.values() if each.machine is self._host.machine)
         return self._timers.among([each.name for each in hosts if not each.is_client])
+
+    def as_leader(self, lease: str) -> RoutineTimer:
+        return self._timers.for_lease(lease) if self._timers.has_standbys else self.on_machine()
+
+    def as_standby(self, lease: str) -> RoutineTimer:
+        return self._timers.for_lease(lease) if self._timers.has_standbys else super().as_standby(lease)
+
+    def without_quorum(self) -> RoutineTimer:
+        if self._timers.has_standbys and _is_of_master(self._host):
+            return self._timers.without_quorum(self._host.machine.name)
+        return super().without_quorum()
 
 
 class _SkippingTimer(RoutineTimer):
@@ -107,3 +177,18 @@ class _SkippingTimer(RoutineTimer):
         due = asyncio.Event()
         self.call_later(period, due.set)
         await due.wait()
+
+
+class _LeaseTimer(_SkippingTimer):
+    """Skips from the first renewal after the masters have settled, so no standby pauses while nobody leads."""
+
+    _settles_at = inf
+
+    def update(self, *, is_faulty: bool) -> None:
+        if is_faulty:
+            super().update(is_faulty=True)
+        self._settles_at = inf if is_faulty else min(self._settles_at, self._loop.now + RECOVERY)
+
+    def note_success(self) -> None:
+        if self._loop.now >= self._settles_at:
+            self._skips_from = min(self._skips_from, self._loop.now)
