@@ -3,6 +3,7 @@
 A plus may stand for the comma, because a comma separates targets. `NAMESPACE/` alone means all pods there. A prefix
 with a dot belongs to the label's key, as in `example.com/app=web`. `!=` negates a term, and the value `*` stands for
 any. A key that begins with a dot is a field of the pod, as in `.status.phase=Running` or `.metadata.annotations.KEY=V`.
+`.controller.kind` and `.controller.name` are those of the owner that controls the pod.
 A semicolon joins such texts to one that selects the pods of all of them, as in `shop/app=web;bank/app=web`.
 """
 
@@ -13,12 +14,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._kubernetes.api.meta import annotations_of, labels_of, namespace_of
+from cluster._kubernetes.api.meta import annotations_of, controller_of, labels_of, namespace_of
 from cluster._kubernetes.api.selectors import Requirement, Selector, field_text, parse_label_selector
 
 TERM = r"[-a-zA-Z0-9_./]+!?=(?:\*|[-a-zA-Z0-9_.]*)"
 """A regular expression for one KEY=VALUE."""
 ANNOTATION = ".metadata.annotations."
+_CONTROLLER = ".controller."
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +51,8 @@ class PodSelector:
 def _field(obj: Mapping[str, Any], key: str) -> str | None:
     if key.startswith(ANNOTATION):
         return annotations_of(obj).get(key.removeprefix(ANNOTATION))
+    if key.startswith(_CONTROLLER):
+        return (controller_of(obj) or {}).get(key.removeprefix(_CONTROLLER))
     return field_text(obj, key[1:])
 
 

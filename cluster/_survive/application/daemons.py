@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from itertools import product
 
 from cluster._kubernetes.api import views
-from cluster._kubernetes.api.meta import Object, deep_copy
+from cluster._kubernetes.api.meta import Object, annotations_of, deep_copy
 from cluster._kubernetes.api.scheduling.validation import SYSTEM_VALUES
 from cluster._survive.application import placement
-from cluster._survive.application.model import BUDGET, Application, Manifest, Ref, Workload, template_of
+from cluster._survive.application.model import BUDGET, Application, Manifest, Ref, Workload, image_name, template_of
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import stage_for
 from cluster._survive.application.topology import Node, Topology
@@ -22,14 +23,30 @@ POOL_TAINT: Object = {"key": "capstan.dev/pool", "value": "other", "effect": "No
 """It stands for the taints with which a platform sets nodes apart, as those with GPUs or of the control plane."""
 NEW_WORKER = {"cpu": 4000, "memory": 8 << 30, "ephemeral-storage": 100 << 30}
 """The room on a worker that joins, in the units of `views.pod_requests`."""
-_ASSUMED_PRIORITY = 1_000_000
+_ASSUMED_PRIORITY = 1_000_000_000
+"""No class of the user's, and so no default one, can be higher."""
 _OF_EVERY_NODE = ("kubernetes.io/os", "kubernetes.io/arch")
 _OF_NO_POOL = ("node-role.kubernetes.io/", "node.kubernetes.io/", "node.cloudprovider.", "CriticalAddonsOnly")
 """A toleration of one of these taints asks for more nodes, and chooses no pool."""
+_DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
+_OF_A_SIDECAR = re.compile(r"sidecar|registrar|liveness-?probe|reload|rbac-proxy|istio-proxy|linkerd-proxy|pause")
 
 
 def daemon_sets(application: Application) -> list[Workload]:
     return [workload for ref, workload in application.workloads.items() if ref.kind == DAEMON_SET]
+
+
+def main_container(daemon: Workload) -> Object:
+    """Returns the container whose image an upgrade changes: the one that kubectl is told to take, or else the first
+    that is no usual sidecar."""
+    stated = annotations_of(daemon.spec["template"]).get(_DEFAULT_CONTAINER)
+    for container in daemon.containers:
+        if container["name"] == stated:
+            return container
+    for container in daemon.containers:
+        if not _OF_A_SIDECAR.search(f"{container['name']} {image_name(container)}"):
+            return container
+    return daemon.containers[0]
 
 
 def host_ports(daemon: Workload) -> list[tuple[str, str, int]]:
@@ -63,21 +80,25 @@ def _are_variants(one: Workload, other: Workload) -> bool:
     return any(views.host_ports_clash(*pair) for pair in product(host_ports(one), host_ports(other)))
 
 
-def priority_of(application: Application, daemon: Workload) -> int:
-    """Returns the priority of its pods. A class that no manifest has counts as one above ordinary pods."""
+def _ordinary_priority(application: Application) -> int:
+    """Returns the priority of the pods that name no class."""
+    defaults = (stated for stated in application.objects("PriorityClass") if stated.get("globalDefault"))
+    return min((int(stated.get("value") or 0) for stated in defaults), default=0)
+
+
+def outranks_ordinary_pods(application: Application, daemon: Workload) -> bool:
+    """A class that no manifest has counts as one that does."""
     name = daemon.pod.get("priorityClassName")
     if not name:
-        return 0
-    if name in SYSTEM_VALUES:
-        return SYSTEM_VALUES[name]
+        return False
     stated = application.find(Ref("PriorityClass", "", name))
-    return _ASSUMED_PRIORITY if stated is None else int(stated.get("value") or 0)
+    return stated is None or int(stated.get("value") or 0) > _ordinary_priority(application)
 
 
 def preempts(application: Application, daemon: Workload) -> bool:
     """Returns whether its pod can take the room of ordinary pods."""
     stated = application.find(Ref("PriorityClass", "", daemon.pod.get("priorityClassName") or "")) or {}
-    return priority_of(application, daemon) > 0 and stated.get("preemptionPolicy") != "Never"
+    return outranks_ordinary_pods(application, daemon) and stated.get("preemptionPolicy") != "Never"
 
 
 def unknown_classes(application: Application) -> list[str]:
@@ -114,6 +135,11 @@ def at_once(daemon: Workload, nodes: int) -> int:
 def surge_of(daemon: Workload, nodes: int) -> int:
     surge = (daemon.strategy.get("rollingUpdate") or {}).get("maxSurge") or 0
     return views.int_or_percent(surge, nodes, round_up=True)
+
+
+def may_clash_unseen(daemon: Workload) -> bool:
+    """Returns whether the two pods of a surge share the node's ports, and the manifest names none of those."""
+    return bool(daemon.pod.get("hostNetwork") and surge_of(daemon, 1) and not host_ports(daemon))
 
 
 def requests_of(workloads: Iterable[Workload]) -> dict[str, int]:

@@ -241,13 +241,18 @@ class Application:
             return f"{ref.namespace}/.metadata.name={ref.name}"
         labels = workload.selector.get("matchLabels") or workload.labels
         matching = self.selected_by({"matchLabels": labels}, ref.namespace)
-        others = [self._labels[other] for other in matching if other != ref and other.kind in WORKLOAD_KINDS]
+        rivals = [other for other in matching if other != ref and other.kind in WORKLOAD_KINDS]
+        if rivals and ref.kind == "DaemonSet":  # the DaemonSets of one chart may have all their labels in common
+            return f"{ref.namespace}/.controller.kind=DaemonSet+.controller.name={ref.name}"
+        others = [self._labels[other] for other in rivals]
         if others:
             labels = workload.labels
         absent = {"job-name"} - workload.labels.keys()
         absent.update(min(theirs.keys() - labels.keys()) for theirs in others if labels.items() < theirs.items())
         terms = [f"{key}={value}" for key, value in labels.items()]
         terms += [f"{key}!=*" for key in sorted(absent, key=lambda key: (key == "job-name", key))]
+        if any(other.kind == "DaemonSet" and self._labels[other] == labels for other in rivals):
+            terms.append(".controller.kind!=DaemonSet")
         return f"{ref.namespace}/{'+'.join(terms)}"
 
 

@@ -32,6 +32,26 @@ def leads_to_monitoring(application: Application, service: Service) -> bool:
     return bool(service.workloads) and all(is_monitoring(application.workloads[ref]) for ref in service.workloads)
 
 
+def is_scraped(application: Application, service: Service) -> bool:
+    """Returns whether it seems to exist only so that a scraper finds the pod of an agent on each node."""
+    if service.spec["type"] != "ClusterIP" or any(ref.kind != "DaemonSet" for ref in service.workloads):
+        return False
+    agents = (application.workloads[ref] for ref in service.workloads)
+    return service.serves_metrics or all(is_collector(agent) and _has_only_status(agent, service) for agent in agents)
+
+
+def _has_only_status(agent: Workload, service: Service) -> bool:
+    """Returns whether all ports of the Service are ones that its probes ask. A collector takes its data at others."""
+    probes = (*agent.probes("readinessProbe"), *agent.probes("livenessProbe"))
+    asked = {probe["httpGet"]["port"] for probe in probes if probe.get("httpGet")}
+    for container in agent.containers:
+        for port in container.get("ports") or ():
+            spellings = {port.get("name"), port["containerPort"]}
+            if spellings & asked:
+                asked |= spellings
+    return all(port["targetPort"] in asked for port in service.spec.get("ports") or ())
+
+
 def without_telemetry(settings: str) -> str:
     """Returns the settings without scrape targets, and without those such as OTEL_EXPORTER_OTLP_ENDPOINT."""
     return _ADDRESS_OF_TELEMETRY.sub("", _SCRAPE_TARGETS.sub("", settings))

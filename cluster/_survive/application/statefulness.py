@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import chain
 
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import Application, Workload, field_at, image_name
@@ -37,6 +36,7 @@ _PORTS = (
 )
 _STORE_NAMES = frozenset("db database datastore primary master".split())
 _ROLE_LABELS = ("role", "component", "tier")
+_PASSING_VOLUMES = frozenset("emptyDir configMap secret projected downwardAPI csi image".split())
 _EMBEDDED = re.compile(r"in[-_]?memory|sqlite|jdbc:h2|start-dev", re.IGNORECASE)
 
 
@@ -52,8 +52,10 @@ class Nature:
 
 def nature_of(application: Application, workload: Workload) -> Nature | None:
     """Returns the strongest sign of state or of a singleton, or None if the manifests show none."""
-    if sign := next(chain(_signs_of_a_server(application, workload), _signs_of_files(workload)), ""):
+    if sign := next(_signs_of_a_server(application, workload), ""):
         return Nature(sign, keeps_data=True)
+    if sign := next(_signs_of_files(workload), ""):
+        return Nature(sign, keeps_data=not _works_on_its_node(workload))
     if max(workload.replicas, most_replicas(application, workload)) > 1:
         return None  # the weaker signs are refuted by what the user does already
     if found := _EMBEDDED.search(application.settings_of(workload)):
@@ -64,6 +66,13 @@ def nature_of(application: Application, workload: Workload) -> Nature | None:
         sign = "its strategy is Recreate" if workload.strategy["type"] == "Recreate" else "its maxSurge is 0"
         return Nature(sign, keeps_data=False)
     return None
+
+
+def _works_on_its_node(workload: Workload) -> bool:
+    """Returns whether it is a DaemonSet with only its node's files, which its next pod finds as they were."""
+    if workload.ref.kind != "DaemonSet" or workload.has_claims:
+        return False
+    return all(volume.keys() & {"hostPath", *_PASSING_VOLUMES} for volume in _written_volumes(workload))
 
 
 def writes_lasting_files(workload: Workload) -> bool:
@@ -137,7 +146,7 @@ def _signs_of_files(workload: Workload) -> Iterator[str]:
         if claim and not claim.get("readOnly") and not _is_only_read(workload, volume):
             yield f"it can write to the claim {claim['claimName']}"
     for volume in _written_volumes(workload):
-        if not volume.keys() & {"emptyDir", "configMap", "secret", "projected", "downwardAPI", "csi", "image"}:
+        if not volume.keys() & _PASSING_VOLUMES:
             yield f"it can write to the volume {volume['name']}"
     if workload.ref.kind == "StatefulSet":
         yield "it is a StatefulSet"

@@ -115,6 +115,7 @@ class Arguments:
             output=output,
             apps=self.apps or given.get("apps", ()),
             excluded=excluded,
+            is_namespace_open=not self.namespace and "namespace" not in given,
         )
 
     def options(self, stated: Settings) -> Options:

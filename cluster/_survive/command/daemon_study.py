@@ -12,7 +12,9 @@ from cluster._survive.causes.daemon_exploration import Aim, DaemonExplorer, Node
 from cluster._survive.causes.evidence import Lead
 from cluster._survive.causes.exploration import Explorer
 from cluster._survive.causes.first_run import FirstRun
+from cluster._survive.causes.kinds.kind import Mend
 from cluster._survive.patches.daemon_proofs import DaemonProver
+from cluster._survive.patches.proofs import Prover
 from cluster._survive.phrases import by_key, distinct, listed
 from cluster._survive.report.result import Nodes
 from cluster._survive.trials import grounds
@@ -25,7 +27,7 @@ from cluster._survive.trials.faults import FAULTS
 class DaemonStudy:
     """Runs the faults when it is made. `whole` has every workload that starts, and asks no Service."""
 
-    def __init__(self, first: FirstRun, explorer: Explorer, executor: Executor) -> None:
+    def __init__(self, first: FirstRun, explorer: Explorer, executor: Executor, of_services: Prover) -> None:
         setup, reading = first.setup, first.reading
         application = reading.application.without(reading.unstarted) if reading.unstarted else reading.application
         self.whole = Setup(application, setup.stage, setup.options, start_times=setup.start_times)
@@ -37,7 +39,11 @@ class DaemonStudy:
         own = DaemonExplorer(self.whole, explorer, executor)
         outcomes = own.explore(application, {aim for aim, why in self._obstacles.items() if not why})
         self._outcomes = {outcome.aim: outcome for outcome in outcomes}
-        self.prover = DaemonProver(self.whole, own, outcomes)
+        self.prover = DaemonProver(self.whole, own, outcomes, of_services)
+        # A cause that has harmed both the nodes and a Service has one patch, which is proved by the nodes.
+        self._shared = [lead for cause, lead in of_services.leads.items() if cause in self.prover.leads]
+        for lead in self._shared:
+            lead.mend = Mend(lead.mend.advice)
 
     @property
     def struck(self) -> set[Ref]:
@@ -45,8 +51,11 @@ class DaemonStudy:
 
     def prove(self, others: Iterable[Lead]) -> None:
         """`others` are the causes of the harm to Services."""
-        helpful = (lead for lead in others if lead.cause.workload in self.struck and lead.proof and lead.proof.helped)
+        helpful = (lead for lead in others if lead.proof and lead.proof.helped)
         self.prover.prove([patch for lead in helpful for patch in lead.mend.patches])
+        for lead in self._shared:
+            proved = self.prover.leads[lead.cause]
+            lead.mend, lead.proof = proved.mend, proved.proof
 
     def nodes(self) -> Nodes:
         title_of = self.whole.application.title_of
@@ -88,6 +97,11 @@ class DaemonStudy:
             yield f"{text}DaemonSet selects and tolerates. A node that it leaves out counts as no harm."
         if unknown := daemons.unknown_classes(application):
             yield f"No manifest has the PriorityClass {listed(unknown)}, so it counted as higher than ordinary pods."
+        if unseen := [application.title_of(each.ref) for each in self._daemons if daemons.may_clash_unseen(each)]:
+            text = (
+                f"With hostNetwork and maxSurge, two pods of {listed(unseen)} share a node's ports. None is declared, "
+            )
+            yield f"{text}so no clash was tried."
         if self.whole.options.judge is not None:
             yield "Your judge was not run during the faults of DaemonSets."
 

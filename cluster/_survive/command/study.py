@@ -66,9 +66,9 @@ def study(
     _keep_scenarios(explorer, setup, outcomes)
     leads = leads_in(setup, outcomes)
     rows = {name: table.row_of(setup, name, outcomes, leads) for name in wanted}
-    of_nodes = DaemonStudy(first, explorer, executor)
-
     prover = Prover(setup, explorer, executor, leads, outcomes, wanted)
+    of_nodes = DaemonStudy(first, explorer, executor, prover)
+
     prover.prove()
     of_nodes.prove(leads.values())
     of_judge = _findings_of_judge(explorer, setup, outcomes, prover)

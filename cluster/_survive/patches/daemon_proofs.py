@@ -1,7 +1,9 @@
 """Applies the patches of DaemonSets together, and runs their faults again.
 
 As in `proofs.py` this goes on in rounds. A rollout that a patch lets move can show that nothing stops a broken
-version, and that cause gets its patch in the next round. A patch with which pods do not start is withdrawn.
+version, and that cause gets its patch in the next round. A patch with which pods do not start is withdrawn, and
+so is one with which a rollout takes the DaemonSet's Service down. Of the faults of Services, only the rollout depends
+on a field that these patches change.
 """
 
 from __future__ import annotations
@@ -15,19 +17,25 @@ from cluster._survive.application.setup import Setup
 from cluster._survive.causes.daemon_exploration import Aim, DaemonExplorer, NodeOutcome, leads_in
 from cluster._survive.causes.evidence import Lead, Proof
 from cluster._survive.causes.kinds import CAUSES
-from cluster._survive.causes.kinds.daemons import NoPriority
+from cluster._survive.causes.kinds.daemons import NoPriority, Quota, UnexplainedOnNodes
 from cluster._survive.causes.kinds.kind import Cause, Mend
-from cluster._survive.patches.proofs import patch_file
+from cluster._survive.patches.proofs import Prover, RolloutChange, patch_file
 from cluster._survive.trials.daemon_faults import DAEMON_FAULTS
 from cluster._survive.trials.harm import Harm
 
 _MOST_ROUNDS = 3
+_WITHOUT_A_POD = (UnexplainedOnNodes.key, Quota.key)
 
 
 class DaemonProver:
-    """Finds the `leads` in the `outcomes` of the application as it is, and gives each that has a patch its proof."""
+    """Finds the `leads` in the `outcomes` of the application as it is, and gives each that has a patch its proof.
 
-    def __init__(self, whole: Setup, explorer: DaemonExplorer, outcomes: Sequence[NodeOutcome]) -> None:
+    `of_services` runs the faults that are judged by requests."""
+
+    def __init__(
+        self, whole: Setup, explorer: DaemonExplorer, outcomes: Sequence[NodeOutcome], of_services: Prover
+    ) -> None:
+        self._of_services = of_services
         self.leads = leads_in(whole, outcomes, explorer)
         self.latest: dict[Aim, Harm] = {}
         """The harm that each patched DaemonSet had last."""
@@ -42,8 +50,11 @@ class DaemonProver:
                 return
             patches = [*others, *(patch for lead in self._patched() for patch in lead.mend.patches)]
             name = "mended" if number == 1 else f"mended-{number}"
-            outcomes = self._run(self._whole.application.patched(patches), fresh, name)
-            if harmful := self._harmful(fresh, outcomes):
+            patched = self._whole.application.patched(patches)
+            outcomes = self._run(patched, fresh, name)
+            harmful = self._harmful(fresh, outcomes)
+            changes = [] if harmful else self._rollouts(patched, fresh, name)
+            if harmful := harmful or _harmful_to_services(fresh, changes):
                 for cause, what in harmful.items():
                     lead = self.leads[cause]
                     lead.mend = Mend.withheld(lead.mend.advice, f"with it {what}")
@@ -51,6 +62,8 @@ class DaemonProver:
             self.latest |= {aim: outcome.harm for aim, outcome in outcomes.items() if outcome.harm is not None}
             for lead in fresh:
                 lead.proof = self._proof(lead, outcomes)
+            for change in filter(_loses_more, changes):
+                _add_drawback(_suspects(fresh, change.workload)[0], change)
             self._uncover(outcomes.values())
         for lead in self._patched():
             if lead.proof is None:
@@ -64,10 +77,16 @@ class DaemonProver:
         if missing := [lead for lead in doubtful if lead.cause.workload not in rendered.workloads]:
             return {lead.cause: f"with it there is no {whole.title_of(lead.cause.workload)}" for lead in missing}
         unstarted = rendered.workloads.keys() - whole.workloads.keys()
-        outcomes = self._run(whole.with_other(rendered.without(unstarted).manifests.values()), doubtful, name)
+        patched = whole.with_other(rendered.without(unstarted).manifests.values())
+        outcomes = self._run(patched, doubtful, name)
         failed = (lead for lead in doubtful if not self._proof(lead, outcomes).helped)
         failures = {lead.cause: "in this form it did not help" for lead in failed}
-        return failures | {cause: f"with it {what}" for cause, what in self._harmful(doubtful, outcomes).items()}
+        harmful = self._harmful(doubtful, outcomes)
+        harmful = harmful or _harmful_to_services(doubtful, self._rollouts(patched, doubtful, name))
+        return failures | {cause: f"with it {what}" for cause, what in harmful.items()}
+
+    def _rollouts(self, patched: Application, leads: Iterable[Lead], name: str) -> list[RolloutChange]:
+        return self._of_services.rollouts_with(patched, {lead.cause.workload for lead in leads}, f"nodes-{name}")
 
     def _patched(self) -> list[Lead]:
         return [lead for lead in self.leads.values() if lead.mend.patches]
@@ -97,17 +116,14 @@ class DaemonProver:
                 # A quota can forbid a priority class, and nothing forbids the other fields.
                 suspects = [lead for lead in own if lead.cause.kind == NoPriority.key] or own
                 blamed |= {lead.cause: f"not all pods of {title} could start{event}" for lead in suspects}
-            elif (
-                outcome.cause
-                and CAUSES[outcome.cause.kind].category == "unexplained"
-                and outcome.cause not in self.leads
-            ):
+            elif outcome.cause and outcome.cause.kind in _WITHOUT_A_POD and outcome.cause not in self.leads:
                 what = f"a node did not get a new pod of {title}{event}"
                 blamed |= {lead.cause: what for lead in own if fault in lead.mend.guards}
         return blamed
 
     def _proof(self, lead: Lead, outcomes: Mapping[Aim, NodeOutcome]) -> Proof:
-        """A patch has to help under each fault that has shown its cause. The proof is the first that failed, if any."""
+        """A patch has to help under each fault that has shown its cause, and each of its guards has to show something.
+        The proof is the first that failed, if any."""
         proofs, beside = [], self._files_for(lead.cause.workload, but=lead)
         for daemon, before in lead.sightings:
             after = outcomes[before.fault, daemon]
@@ -116,6 +132,10 @@ class DaemonProver:
                 continue
             helped = after.harm.outcome != "down" and not after.harm.blocks
             proofs.append(Proof(helped, before, after.harm, self._explorer.keep(after), beside))
+        for fault in lead.mend.guards:
+            guard = outcomes.get((fault, lead.cause.workload))
+            if guard is not None and guard.harm is None:
+                proofs.append(Proof(None, proofs[0].before, problem=guard.problem))
         return next((proof for proof in proofs if not proof.helped), proofs[0])
 
     def _uncover(self, outcomes: Iterable[NodeOutcome]) -> None:
@@ -135,3 +155,35 @@ class DaemonProver:
             behind = self._files_for(lead.cause.workload)
             lead.sightings = [each._replace(incident=replace(each.incident, behind=behind)) for each in lead.sightings]
         self.leads |= found
+
+
+def _suspects(leads: Sequence[Lead], daemon: Ref) -> list[Lead]:
+    """Returns the patches of a DaemonSet's strategy, or else all its patches."""
+    own = [lead for lead in leads if lead.cause.workload == daemon]
+    return [lead for lead in own if any("updateStrategy" in patch["spec"] for patch in lead.mend.patches)] or own
+
+
+def _harmful_to_services(leads: Sequence[Lead], changes: Iterable[RolloutChange]) -> dict[Cause, str]:
+    blamed: dict[Cause, str] = {}
+    for daemon, service, before, after in changes:
+        if after is None:
+            what = f"nothing is known of what a rollout does to the Service {service}"
+        elif after.blocks and not before.blocks:
+            what = f"a rollout of the pods of the Service {service} did not end"
+        elif after.outcome == "down" and before.outcome != "down" and not before.blocks:
+            what = f"a rollout took the Service {service} down"
+        else:
+            continue
+        blamed |= {lead.cause: what for lead in _suspects(leads, daemon)}
+    return blamed
+
+
+def _loses_more(change: RolloutChange) -> bool:
+    """Two runs never lose exactly the same, so it takes twice the failed requests."""
+    return change.after is not None and change.after.failed > 2 * change.before.failed
+
+
+def _add_drawback(lead: Lead, change: RolloutChange) -> None:
+    how = "goes down" if change.after and change.after.outcome == "down" else "loses more requests than before"
+    drawback = f"{lead.mend.drawback} The Service {change.service} {how} in a rollout."
+    lead.mend = replace(lead.mend, drawback=drawback.strip())

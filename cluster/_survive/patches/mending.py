@@ -87,7 +87,7 @@ def mend(
     if editor is None or not leads:
         return None, {}
     proved = application.patched(patch for lead in leads.values() for patch in lead.mend.patches)
-    left_out = {id: "it has not helped" for id, lead in leads.items() if not (lead.proof and lead.proof.helped)}
+    left_out = {id: why for id, lead in leads.items() if (why := _why_unproved(lead))}
     for number in range(1, _MOST_ROUNDS + 1):
         wishes = [Wish(id, lead.cause.workload, lead.mend.patches) for id, lead in leads.items() if id not in left_out]
         draft = editor.draft(wishes)
@@ -104,6 +104,12 @@ def mend(
     return Diff("", "", (), dict.fromkeys(leads, "no set of the patches could be proved in this form") | left_out), {}
 
 
+def _why_unproved(lead: Lead) -> str:
+    if lead.proof is None or lead.proof.helped is None:
+        return "a run of its proof showed nothing"
+    return "" if lead.proof.helped else "it has not helped"
+
+
 def _with_patches(provers: Sequence[DiffProver]) -> dict[str, Lead]:
     found = (lead for prover in provers for lead in prover.leads.values())
     return {lead.identity.short: lead for lead in found if lead.mend.patches}
@@ -114,14 +120,15 @@ def _failures(
 ) -> dict[Cause, str]:
     failures: dict[Cause, str] = {}
     for prover in provers:
-        if own := [lead for lead in leads if lead.cause in prover.leads]:
+        if own := [lead for lead in leads if prover.leads.get(lead.cause) is lead]:
             failures |= prover.prove_diff(rendered, changed, own, name)
     return failures
 
 
 def _preamble(included: Mapping[str, Lead]) -> str:
-    conditions = [f"{id}: {lead.mend.condition}" for id, lead in included.items() if lead.mend.condition]
-    return "".join(f"# Only if, for {printable(text)}\n" for text in conditions)
+    lines = [f"Only if, for {id}: {lead.mend.condition}" for id, lead in included.items() if lead.mend.condition]
+    lines += [f"Cost, for {id}: {lead.mend.drawback}" for id, lead in included.items() if lead.mend.drawback]
+    return "".join(f"# {printable(line)}\n" for line in lines)
 
 
 def differing(one: Application, other: Application) -> set[Ref]:

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from cluster._survive.application.model import ADDRESS, Application, Ref
+from cluster._survive.application.monitoring import is_scraped
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import stage_for
 from cluster._survive.application.yaml_files import OBJECTS, to_yaml
@@ -25,6 +27,16 @@ from cluster._survive.trials.parts import part_for
 from cluster._survive.trials.strips import Strip
 
 _MOST_ROUNDS = 4
+
+
+class RolloutChange(NamedTuple):
+    """What the rollout of a `workload` does to its `service` without some patches, and with them. There is no `after`
+    if that run showed nothing."""
+
+    workload: Ref
+    service: str
+    before: Harm
+    after: Harm | None
 
 
 class Prover:
@@ -50,6 +62,7 @@ class Prover:
         """The harm that the patched application had last, by fault and Service."""
         self._judged: dict[tuple[str, Ref], bool] = {}
         """Whether the user's judge has passed last with the patches, by fault and struck workload."""
+        self._unpatched = _worst_harms(outcomes)
         self._stalled: set[tuple[str, Ref]] = set()
         """What did not end even without any patch, with the workload that kept it from ending."""
         for outcome in outcomes:
@@ -107,6 +120,30 @@ class Prover:
             if not proof.helped:
                 failures[lead.cause] = f"in this form it did not help{f': {proof.problem}' if proof.problem else ''}"
         return failures | self._blame_stalls(leads, outcomes)
+
+    def rollouts_with(self, patched: Application, workloads: Collection[Ref], name: str) -> list[RolloutChange]:
+        """Rolls these workloads out with the patches of another prover, and compares what their Services suffer."""
+        setup = self._setup
+        asked = [
+            (workload.ref, service)
+            for workload in setup.workloads
+            if workload.ref in workloads and FAULTS["rollout"].fits(setup, workload)
+            for service in setup.asked_services(workload.ref)
+            if not is_scraped(setup.application, service)
+        ]
+        if not asked:
+            return []
+        known = self._unpatched | self.latest
+        if unknown := {("rollout", ref) for ref, service in asked if ("rollout", service.ref) not in known}:
+            own = setup.application.patched(patch for lead in self._patched() for patch in lead.mend.patches)
+            known |= _worst_harms(self._explore(self._staged(own), unknown, f"before-{name}"))
+        aims = {("rollout", ref) for ref, _ in asked}
+        after = _worst_harms(self._explore(self._staged(patched), aims, f"with-{name}"))
+        changes = []
+        for ref, service in asked:
+            if (key := ("rollout", service.ref)) in known:
+                changes.append(RolloutChange(ref, service.name, known[key][0], after[key][0] if key in after else None))
+        return changes
 
     def _blame_stalls(self, leads: Sequence[Lead], outcomes: Sequence[Outcome]) -> dict[Cause, str]:
         """A new stall counts against the patches of the workloads near it, or else against all."""

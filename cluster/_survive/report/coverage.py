@@ -72,7 +72,10 @@ def notes_on(setup: Setup) -> list[str]:
     notes = []
     if setup.is_real and any(setup.has_keeping_clients(setup.application.services[ref]) for ref in setup.questions):
         notes.append("While pods were replaced, clients that keep their connections ran beside the others.")
-    if grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
+    if not setup.questions:  # the faults of DaemonSets depend on neither zones nor disks
+        if grounds.cluster_assumed(setup, grounds.NODES):
+            notes.append(f"The cluster was taken to have {setup.stage.workers} nodes; --nodes states yours.")
+    elif grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
         nodes, zones = setup.stage.workers, len(setup.stage.zones)
         notes.append(
             f"The cluster was taken for a usual one of a cloud: {nodes} nodes with room for all pods, in {zones} "

@@ -79,13 +79,14 @@ def of_lead(first: FirstRun, lead: Lead, executor: Executor) -> Finding:
     names_namespace = setup.application.manifests[lead.cause.workload].names_namespace
     file = patch_file(setup.application, lead)
     executor.keep(file, _patch_text(mend, names_namespace=names_namespace))
-    finding = replace(finding, patch=file, proof=lead.proof, condition=mend.condition, cost=mend.cost)
+    finding = replace(finding, patch=file, proof=lead.proof, condition=mend.condition, cost=mend.whole_cost)
+    finding = replace(finding, drawback=mend.drawback)
     return replace(finding, mend_ground="assumed") if mend.condition else finding
 
 
 def _patch_text(mend: Mend, *, names_namespace: bool) -> str:
     """Returns the patches, below comments with what must be known before they are applied."""
-    comments = [f"Cost: {mend.cost}"]
+    comments = [f"Cost: {mend.whole_cost}"]
     if mend.condition:
         comments.insert(0, f"Apply this only if the following is true. {mend.condition}")
     if len(mend.patches) > 1:

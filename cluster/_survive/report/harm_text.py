@@ -32,11 +32,7 @@ def harm_clause(service: str, harm: Harm) -> str:
         return f"your judge ends with status {harm.exit_status}"
     parts = [_failures_clause(service, harm)] if harm.outcome != "unharmed" else []
     if harm.blocks and harm.of_nodes:
-        parts.append(
-            f"the other nodes keep the old version of {service}"
-            if parts
-            else f"the nodes keep the old version of {service}"
-        )
+        parts.append(f"the rollout of {service} stands still, and Ready nodes keep its old pod")
     elif harm.blocks:
         parts.append(f"the {harm.blocks} never ends")
     return ", and ".join(parts) or f"{service} is unharmed"
@@ -54,7 +50,9 @@ def _nodes_clause(daemon: str, harm: Harm) -> str:
 
 def _nodes_text(harm: Harm) -> str:
     nodes = counted(harm.nodes, "node")
-    return f"{harm.outcome}, {nodes} {f'for {duration(harm.seconds)}' if harm.recovered else 'left without it'}"
+    if harm.recovered:
+        return f"{harm.outcome}, {nodes} for {duration(harm.seconds)}"
+    return f"down, {nodes} left without it" if harm.outcome == "down" else f"degraded, limited to {nodes}"
 
 
 def _failures_clause(service: str, harm: Harm) -> str:

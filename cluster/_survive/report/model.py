@@ -97,6 +97,7 @@ class Report(NamedTuple):
     """How to pass without the parts that are `unread`."""
     nodes_legend: str = ""
     """What explains the table of the DaemonSets."""
+    diff_drawbacks: Sequence[str] = ()
 
     @property
     def lists(self) -> dict[str, Sequence[str]]:

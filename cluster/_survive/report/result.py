@@ -63,6 +63,8 @@ class Finding:
     """The finding to which earlier releases have put this harm down."""
     is_alone_on_purpose: bool = False
     """Whether it comes with a pod that is probably meant to be the only one."""
+    drawback: str = ""
+    """The part of the `cost` that lasts."""
 
     @property
     def is_hidden(self) -> bool:

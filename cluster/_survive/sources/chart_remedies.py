@@ -1,5 +1,6 @@
 """Searches, for a chart that does not render, a command with which it does.
 
+A chart that only rejects a namespace which nobody has named gets another one, and is read.
 The repository's own files of values are tried, and what helm still misses gets a placeholder. The result is only
 suggested, because an answer about guessed values would not be about the user's application.
 """
@@ -10,6 +11,7 @@ import os
 import re
 import shlex
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
@@ -18,6 +20,7 @@ from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._base.listing import is_macos_metadata, matching
 from cluster._base.program import program
+from cluster._kubernetes.api import formats
 from cluster._survive.application import stand_ins
 from cluster._survive.sources import charts, rendering
 from cluster._survive.sources.chart_needs import Needs, kube_versions
@@ -34,21 +37,33 @@ _MOST_FILES_READ, _MOST_FILES_FIRST = 300, 4
 _NO_VALUES = ("templates", "charts", "crds", "node_modules")
 
 
-def read(helm: Helm, chart: Path) -> Reading:
-    """Returns what `helm.read` does. If other options would mend the chart, it raises Unusable with that command."""
+def read(helm: Helm, chart: Path) -> tuple[Reading, Helm]:
+    """Returns what `helm.read` does, and the options with which it did. If other options would mend the chart, it
+    raises Unusable with that command."""
     try:
         reading = helm.read(chart)
     except rendering.Failed as failure:
+        if helm.is_namespace_open and (moved := _in_own_namespace(helm, chart, failure.said)):
+            with suppress(rendering.Failed):
+                return moved.read(chart), moved
         if working := _Search(helm, chart).find(failure.said):
             raise _refusal(failure, helm, working, chart) from None
-        failure.remedy = "give what it needs with --values, --set, --kube-version or --api-versions"
+        failure.remedy = "give what it needs with --values, --set, --namespace, --kube-version or --api-versions"
         raise
     # A value that is missing, such as the image, may leave an object invalid without an error of helm's.
     if reading.errors and not helm.values and (working := _Search(helm, chart).find("")):
         raise _refusal(reading.errors[0], helm, working, chart)
     for error in reading.errors:
         error.remedy = error.remedy or "if the chart lacks a value for this, give yours with --values or --set"
-    return reading
+    return reading, helm
+
+
+def _in_own_namespace(helm: Helm, chart: Path, said: str) -> Helm | None:
+    """Returns the options with a namespace that is named after the chart, if `default` may be what it has rejected."""
+    if helm.namespace != "default" or not re.search(r"\bnamespaces?\b", said, re.IGNORECASE):
+        return None
+    name = str(charts.description(chart).get("name"))
+    return replace(helm, namespace=charts.DEFAULT_RELEASE if name == "default" or formats.dns_label(name) else name)
 
 
 class _Search:
@@ -96,6 +111,8 @@ class _Search:
             if not had.kube_version:
                 yield from (replace(helm, capabilities=replace(had, kube_version=each)) for each in versions)
             return
+        if moved := _in_own_namespace(helm, self._chart, said):
+            yield moved
         if apis := [name for name in self._needs.apis(said) if name not in had.api_versions]:
             yield replace(helm, capabilities=replace(had, api_versions=(*had.api_versions, *apis)))
         given = re.findall(r"(?:^|,)([^=,]+)=", ",".join(helm.settings))

@@ -132,7 +132,10 @@ class Choice:
 
     def _read(self, installation: Installation, path: Path) -> Piece | _Failure:
         try:
-            reading = self._reading(installation, path)
+            if installation.form is Form.CHART:
+                reading, helm = chart_remedies.read(self._helm, path)
+            else:
+                reading, helm = self._reading(installation, path), None
         except Unusable as error:
             return _Failure(installation, path, error.reason, [error])
         except UsageError as error:
@@ -140,13 +143,11 @@ class Choice:
             return _Failure(installation, path, reason, [error], error.place)
         if reading.errors:
             return _Failure(installation, path, Reason.BROKEN, reading.errors, reading.errors[0].place)
-        return Piece(installation, path, reading, self._helm if installation.form is Form.CHART else None)
+        return Piece(installation, path, reading, helm)
 
     def _reading(self, installation: Installation, path: Path) -> Reading:
         if installation.kustomization is not None:
             return installation.kustomization.read(self._helm.namespace, capabilities=self._helm.capabilities)
-        if installation.form is Form.CHART:
-            return chart_remedies.read(self._helm, path)
         text = installation.texts[path]
         if isinstance(text, UsageError):
             raise text

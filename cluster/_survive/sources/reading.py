@@ -89,6 +89,8 @@ class Sources:
     """The titles of the alternatives that an option or the baseline has ruled out."""
     undeclared: list[str] = field(default_factory=list)
     """The paths with workloads that no declaration deploys. A pipeline may deploy them all the same."""
+    is_namespace_open: bool = False
+    """Whether `namespace` is only the default, which the user has not named."""
 
     @property
     def scope(self) -> Scope:
@@ -217,6 +219,7 @@ class _Reader:
         self._helm = Helm(
             release, sources.namespace, sources.values, sources.settings, capabilities=sources.capabilities
         )
+        self._helm = replace(self._helm, is_namespace_open=sources.is_namespace_open)
         self._named_charts = {real(path) for path in map(_meant_by, sources.paths) if charts.is_chart(path)}
         self._overrides = Overrides(sources.values, sources.settings, sources.release, set(self._named_charts))
         self._direct_charts: list[Path] = []
@@ -310,9 +313,9 @@ class _Reader:
         elif self.account.scope.excludes(path):
             self.account.leave_out(path, Reason.EXCLUDED)
         elif charts.is_chart(path):
-            reading = chart_remedies.read(self._helm, path)
+            reading, helm = chart_remedies.read(self._helm, path)
             self._take(path, reading)
-            self._add_chart(path, self._helm, is_empty=empty_charts.is_empty(path, reading))
+            self._add_chart(path, helm, is_empty=empty_charts.is_empty(path, reading))
         elif kustomizations.file_in(path):
             kustomization = kustomizations.Kustomizations().at(path)
             self._take(path, kustomization.read(namespace, is_named=True, capabilities=self._helm.capabilities))
@@ -363,6 +366,9 @@ class _Reader:
     def _add_chart(self, chart: Path, helm: Helm, *, is_empty: bool) -> None:
         self._sources.charts[str(chart)] = helm
         self._direct_charts.append(chart)
+        if helm.namespace != self._helm.namespace:
+            text = f"{chart} rejects the namespace `default`, so it got `{helm.namespace}`; --namespace names yours."
+            self.account.remarks.append(text)
         if is_empty:
             self._empty_charts.append(chart)
 

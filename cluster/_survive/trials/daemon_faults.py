@@ -113,7 +113,7 @@ def _reboot(course: Course) -> list[Entry]:
 def _rolled(course: Course, daemon: Workload, ends: Sequence[str]) -> Entry:
     """Waits for the end only if the rollout has begun, so that one that stands still costs one wait."""
     begun, step = f"{_name(daemon)} updated >= 1", patience(course, daemon)
-    rest = [course.until(end, step * course.pods_of(daemon)) for end in ends]
+    rest = [course.until_rolled(end, daemon, step * course.pods_of(daemon)) for end in ends]
     go_on = {"sequence": rest, "when": begun, "within": "100ms", "mayMiss": True}
     return {"sequence": [course.until(begun, step), go_on]}
 
@@ -137,18 +137,18 @@ def _lost_node_rollout(course: Course) -> list[Entry]:
 
 
 def _broken_version(daemon: Workload) -> Entry:
-    """Its programs answer no probe, and end after some seconds."""
-    containers = []
-    for container in daemon.containers:
-        command = ["sh", "-c", f"sleep {BROKEN_AFTER}; exit 1"]
-        broken: Object = {"name": container["name"], "image": "busybox", "command": command}
-        broken |= dict.fromkeys(sorted(container.keys() & {"args", "lifecycle", "workingDir"}))
-        broken["securityContext"] = {"runAsNonRoot": False}  # the user of the real image may be what fulfils that
-        for probe in PROBES:
-            if (container.get(probe) or {}).get("exec"):
-                broken[probe] = {"exec": {"command": ["false"]}}
-        containers.append(broken)
-    patch = {"spec": {"template": {"spec": {"containers": containers}}}}
+    """Its main program passes no probe, and ends after some seconds. The sidecars go on, as they do in an upgrade, so
+    that their probes hide no missing one."""
+    container = daemons.main_container(daemon)
+    command = ["sh", "-c", f"sleep {BROKEN_AFTER}; exit 1"]
+    broken: Object = {"name": container["name"], "image": "busybox", "command": command}
+    broken |= dict.fromkeys(sorted(container.keys() & {"args", "lifecycle", "workingDir"}))
+    broken["securityContext"] = {"runAsNonRoot": False}  # the user of the real image may be what fulfils that
+    for probe in PROBES:
+        if container.get(probe):  # a sidecar may be what answers at its port
+            others = sorted(container[probe].keys() & {"httpGet", "tcpSocket", "grpc"})
+            broken[probe] = {"exec": {"command": ["false"]}, **dict.fromkeys(others)}
+    patch = {"spec": {"template": {"spec": {"containers": [broken]}}}}
     return {"patch": {"object": f"daemonset/{daemon.ref.name}", "namespace": daemon.ref.namespace, "patch": patch}}
 
 

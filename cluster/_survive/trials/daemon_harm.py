@@ -89,4 +89,4 @@ def _is_unavoidable(daemon: Workload, setup: Setup, fault: str, harm: Harm) -> b
     if fault == BROKEN_ROLLOUT:  # a version has to run somewhere before it can show that it is broken
         return harm.nodes <= daemon_faults.spared_from(daemon, harm.of_nodes)
     # The pressure evicts every ordinary pod too, so such a node has none left that would miss this one.
-    return fault == PRESSURE and daemons.priority_of(setup.application, daemon) > 0
+    return fault == PRESSURE and daemons.outranks_ordinary_pods(setup.application, daemon)

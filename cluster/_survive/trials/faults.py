@@ -105,7 +105,9 @@ class Course:
     def until_replaced(self, workload: Workload, rounds: int) -> Entry:
         limit = 20.0 + rounds * (self.start_time([workload]) + workload.grace_period())
         gone = self.until(f"pods {workload.pods} terminating = 0", limit)
-        return gone if workload.ref.kind == "Pod" else {"sequence": [self.until(is_ready(workload), limit), gone]}
+        if workload.ref.kind == "Pod":
+            return gone
+        return {"sequence": [self.until_rolled(is_ready(workload), workload, limit), gone]}
 
     def lag(self) -> Entry:
         return {"delay": self.seconds(LAG), "to": "kind:proxy", "name": "slow-proxies", "mayMiss": True}
@@ -124,6 +126,12 @@ class Course:
         # A real program may wait for any other.
         seen = self.setup.start_time if self.setup.is_real else self.setup.start_times.get(workload.ref, 0.0)
         return float(max(stated, STARTUP + 1.5 * seen))
+
+    def until_rolled(self, condition: str, workload: Workload, within: float) -> Entry:
+        """Returns a wait for a rollout. That of a DaemonSet grows with the nodes, so its limit is for each node."""
+        if workload.ref.kind != "DaemonSet":
+            return self.until(condition, within)
+        return {"await": condition, "within": format_duration(round(min(within, _LONGEST * self.pods_of(workload)), 3))}
 
     def pods_of(self, workload: Workload) -> int:
         return self.setup.stage.workers if workload.ref.kind == "DaemonSet" else workload.replicas

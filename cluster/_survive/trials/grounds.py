@@ -103,7 +103,7 @@ def assumptions(setup: Setup) -> dict[str, Assumption]:
             "Add the output of `kubectl get nodes -o yaml`, whose taints count as meant.",
         ),
         BROKEN: Assumption(
-            f"a broken version passes no probe, and ends after {BROKEN_AFTER} s",
+            f"a broken version of the main container passes no probe, and ends after {BROKEN_AFTER} s",
             "One that passes its probes and keeps running reaches every node, whatever the manifest says.",
         ),
         COMPLETE: Assumption("nothing else is installed beside these manifests", "Name the other files too."),

@@ -2,28 +2,36 @@
 
 import json
 from dataclasses import replace
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
 
 import capstan
 from cluster._base.errors import UsageError
+from cluster._base.units import parse_duration
+from cluster._kubernetes.api.pod_selectors import parse_pods
 from cluster._survive.application import daemons
 from cluster._survive.application.model import Ref
+from cluster._survive.application.monitoring import is_scraped
 from cluster._survive.application.options import Accepted, Options
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage, stage_for
 from cluster._survive.application.yaml_files import to_yaml
-from cluster._survive.causes.daemon_exploration import obstacle
+from cluster._survive.causes.daemon_exploration import NodeOutcome, obstacle
 from cluster._survive.causes.kinds import CAUSES
+from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.causes.kinds.subject import Subject
+from cluster._survive.patches.daemon_proofs import DaemonProver
+from cluster._survive.patches.proofs import RolloutChange
 from cluster._survive.report import baseline
 from cluster._survive.report.formats import json_data, junit, markdown, page, sarif, terminal
 from cluster._survive.report.gate import gate_for
 from cluster._survive.report.result import Finding, Nodes, Survival
 from cluster._survive.report.sentences import report_of
+from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.cells import Cell, Incident
-from cluster._survive.trials.daemon_faults import DAEMON_FAULTS
+from cluster._survive.trials.daemon_faults import DAEMON_FAULTS, trial_of
 from cluster._survive.trials.daemon_harm import measure
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm
@@ -43,6 +51,7 @@ from tests.cluster.survive.applications import (
     survive,
     verdict_of,
 )
+from tests.cluster.survive.test_sources import chart
 
 AGENT, TITLE = Ref("DaemonSet", "default", "agent"), "DaemonSet agent"
 PROBE = {"httpGet": {"path": "/healthz", "port": 80}, "periodSeconds": 2}
@@ -177,6 +186,102 @@ def test_no_probe_is_guessed():
     assert mend(watched, service("agent")) == {"minReadySeconds": 30}
 
 
+def test_workloads_with_the_same_labels_are_told_apart_by_their_owners():
+    labels = {"app": "x"}
+    app = application(agent("a", labels=labels), agent("b", labels=labels), deployment("c", labels=labels))
+
+    def chosen(kind, name):
+        owners = [{"kind": kind, "name": name, "controller": True}]
+        made = {"metadata": {"namespace": "default", "labels": labels, "ownerReferences": owners}}
+        return [ref.name for ref, workload in app.workloads.items() if parse_pods(workload.pods).matches(made)]
+
+    assert [chosen("DaemonSet", "a"), chosen("DaemonSet", "b"), chosen("ReplicaSet", "c-1")] == [["a"], ["b"], ["c"]]
+
+
+def test_the_main_container_is_the_one_that_is_broken_and_probed():
+    made = agent(container={"livenessProbe": PROBE})
+    template = made["spec"]["template"]
+    template["spec"]["containers"].insert(0, {"name": "registrar", "image": "a", "livenessProbe": PROBE})
+
+    def names(patch):
+        return [container["name"] for container in patch["spec"]["template"]["spec"]["containers"]]
+
+    def broken_and_probed():
+        setup = setup_of(made)
+        step = trial_of(setup, "broken-rollout", [AGENT]).document["timeline"][0]
+        return names(step["patch"]["patch"]) + names(CAUSES["daemon-no-probe"].mend(Subject(setup, AGENT)).patches[0])
+
+    assert broken_and_probed() == ["agent", "agent"]
+    template["metadata"]["annotations"] = {"kubectl.kubernetes.io/default-container": "registrar"}
+    assert broken_and_probed() == ["registrar", "registrar"]
+
+
+def test_the_wait_for_a_rollout_grows_with_the_nodes():
+    timeline = trial_of(setup_of(agent(minReadySeconds=30), nodes=100), "rollout", [AGENT]).document["timeline"]
+    (end,) = timeline[2]["sequence"][1]["sequence"]
+    assert parse_duration(end["within"]) > 100 * 33
+
+
+@pytest.mark.parametrize(
+    ("image", "port", "expected"),
+    [
+        ("example/agent", {"name": "metrics", "port": 9100}, True),
+        ("fluent-bit", {"name": "http", "port": 2020, "targetPort": "status"}, True),
+        ("fluent-bit", {"name": "forward", "port": 24224}, False),
+        ("example/proxy", {"name": "http", "port": 80}, False),
+    ],
+)
+def test_only_a_service_for_metrics_counts_as_scraped(image, port, expected):
+    container = {"image": image, "ports": [{"name": "status", "containerPort": 80}], "readinessProbe": PROBE}
+    app = application(agent(container=container), service("agent", port))
+    assert [is_scraped(app, each) for each in app.services.values()] == [expected]
+
+
+@pytest.mark.parametrize(("image", "is_patched"), [("example/agent", True), ("redis", False)])
+def test_all_patches_of_the_template_agree_on_whether_its_pods_may_restart(image, is_patched):
+    container = {"image": image, "volumeMounts": [{"name": "logs", "mountPath": "/var/log"}]}
+    made = agent(container=container, pod={"volumes": [{"name": "logs", "hostPath": {"path": "/var/log"}}]})
+    it = Subject(setup_of(made), AGENT)
+    causes = ("no-graceful-shutdown", "daemon-no-priority", "daemon-no-toleration")
+    assert [bool(CAUSES[cause].mend(it).patches) for cause in causes] == [is_patched] * 3
+
+
+def test_a_class_below_the_default_one_preempts_nothing():
+    def priority(name, value, **fields):
+        return obj("scheduling.k8s.io/v1", "PriorityClass", name, value=value, **fields)
+
+    made = [agent(pod={"priorityClassName": "own"}), priority("own", 10)]
+    apps = application(*made), application(*made, priority("usual", 100, globalDefault=True))
+    assert [daemons.preempts(app, app.workloads[AGENT]) for app in apps] == [True, False]
+
+
+def proved(guard, requests):
+    """Returns the lead of a maxUnavailable whose guard shows this harm, and whose Service then suffers `requests`."""
+    setup = setup_of(agent(), nodes=3)
+
+    def outcome(fault, harm, cause=None):
+        return NodeOutcome(setup, trial_of(setup, fault, [AGENT]), AGENT, harm, cause, "" if harm else "it was slow")
+
+    after = [outcome("lost-node-rollout", BRIEF), outcome("broken-rollout", guard)]
+    explorer = SimpleNamespace(explore=lambda *_: after, keep=lambda _: "a.yaml")
+    services = SimpleNamespace(rollouts_with=lambda *_: [RolloutChange(AGENT, "dns", Harm(), requests)])
+    cause = Cause("daemon-max-unavailable", AGENT)
+    prover = DaemonProver(setup, explorer, [outcome("lost-node-rollout", Harm(blocks="rollout"), cause)], services)
+    prover.prove([])
+    return prover.leads[cause]
+
+
+def test_a_patch_is_not_proved_by_an_unknown_run():
+    assert [proved(guard, Harm()).proof.helped for guard in (BRIEF, None)] == [True, None]
+
+
+def test_a_patch_does_not_harm_the_service_unnoticed():
+    assert "dns" not in proved(BRIEF, Harm()).mend.drawback
+    assert "The Service dns loses more requests" in proved(BRIEF, Harm("degraded", 9)).mend.drawback
+    withdrawn = proved(BRIEF, Harm("down", 90)).mend
+    assert (withdrawn.patches, withdrawn.advice.endswith("a rollout took the Service dns down.")) == ((), True)
+
+
 def test_the_manual_names_every_fault():
     text = (SHIPPED.parents[1] / "docs/reference/survive-daemonsets.md").read_text()
     assert [name for name in DAEMON_FAULTS if f"| `{name}` |" not in text] == []
@@ -223,6 +328,14 @@ def test_every_format_shows_the_nodes():
     assert (alert["level"], "1 of 6 nodes is left without" in alert["message"]["text"]) == ("error", True)
     stored = data_of(report.answer)["nodeTable"][1]["daemonSets"][TITLE]
     assert (stored["text"], stored["nodes"], stored["ofNodes"], report.answer.status) == (cell, 1, 6, 1)
+
+
+def test_the_headline_says_what_was_seen_and_not_what_is_possible():
+    survival = answer()
+    survival.nodes.table["broken-rollout"][TITLE] = Cell(replace(LEFT, outcome="degraded", nodes=2))
+    report = report_of(survival)
+    assert "agent for up to 2 s while a pod started. A broken version took 2 nodes before its" in report.verdict
+    assert "degraded, limited to 2 nodes" in terminal.screen(report, [])
 
 
 def test_the_gate_fails_only_for_a_node_that_is_newly_left_without_its_pod():
@@ -274,6 +387,35 @@ def test_each_of_the_five_causes_is_found_and_its_patch_in_the_diff_helps(tmp_pa
     assert set(outcomes(survival, "good").values()) == {"unharmed", "degraded"}
     assert (set(survival.diff.included), survival.status) == (set(helped(survival)), 1)
     assert "+  minReadySeconds: 30" in (survival.folder / "mend.diff").read_text()
+
+
+PICKY = '{{ if eq .Release.Namespace "default" }}{{ fail "not in the default namespace" }}{{ end }}'
+
+
+@pytest.mark.slow
+def test_a_chart_s_surge_with_a_host_port_is_one_flaw_whose_costs_are_said(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    text = to_yaml(agent(container=CAREFUL | HOST_PORT, updateStrategy="STRATEGY"))
+    local = service("agent", internalTrafficPolicy="Local")
+    chart("edge", text.replace("STRATEGY", "{{ toJson .Values.updateStrategy }}"), local, PICKY)
+    (tmp_path / "edge/values.yaml").write_text(to_yaml({"updateStrategy": SURGE}))
+    with pytest.raises(UsageError) as refused:
+        Sources(["edge"], "default").read()
+    assert "survive edge --namespace edge" in refused.value.remedy
+
+    survival = capstan.survive("edge", world="sim", nodes=2, faults=["rollout"], jobs=1)
+    assert helped(survival) == {"daemon-surge-host-port/agent": True}
+    diff, screen = (survival.folder / "mend.diff").read_text(), terminal.screen(report_of(survival), [], 300)
+    assert "+++ b/edge/values.yaml" in diff
+    assert "so it got `edge`" in " ".join(survival.notes)
+    assert ["The Service agent loses more requests" in text for text in (diff, screen)] == [True, True]
+
+
+@pytest.mark.slow
+def test_a_quota_that_is_full_is_not_taken_for_a_missing_priority(tmp_path):
+    quota = obj("v1", "ResourceQuota", "few", spec={"hard": {"pods": "1"}})
+    survival = survive(application(agent(container=SMALL), quota), tmp_path, "full-node", nodes=1)
+    assert helped(survival) == {"daemon-quota/agent": None}
 
 
 @pytest.mark.soak

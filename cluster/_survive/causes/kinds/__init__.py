@@ -79,6 +79,7 @@ _KINDS: tuple[Kind, ...] = (
     inherent.NodeTimeout(),
     inherent.ProbePeriod(),
     inherent.Crash(),
+    shutdown.MissedScrape(),
     inherent.NeedsDependency(),
     inherent.NeedsDns(),
     inherent.LostNameServer(),

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application import daemons
-from cluster._survive.application.model import Workload
+from cluster._survive.application.model import Workload, field_at
 from cluster._survive.application.setup import Setup
+from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
 from cluster._survive.trials import grounds
@@ -36,6 +37,10 @@ class NodeCase:
     def is_down(self) -> bool:
         return self.harm.outcome == "down"
 
+    @property
+    def reason(self) -> str:
+        return self.warning.reason if self.warning else ""
+
 
 class DaemonKind(Kind):
     """A cause that shows in the nodes of a DaemonSet. Of `KINDS`, the first that explains a harm is its cause."""
@@ -45,8 +50,11 @@ class DaemonKind(Kind):
 
 
 def _offered(it: Subject, mend: Mend) -> Mend:
-    why = it.why_unpatchable()
-    return Mend.withheld(mend.advice, why) if why else mend
+    """Returns the mend with the cost of the restart that a patch of the template brings, unless it must not be made."""
+    restarts = any("template" in patch["spec"] for patch in mend.patches)
+    if why := it.why_not_restart() if restarts else it.why_unpatchable():
+        return Mend.withheld(mend.advice, why)
+    return replace(mend, cost=_cost_of_a_template(it)) if restarts else mend
 
 
 def _cost_of_a_template(it: Subject) -> str:
@@ -64,6 +72,22 @@ def _for_two_nodes(limit: int | str, nodes: int) -> int | str:
     if isinstance(limit, int):
         return max(2, limit)
     return f"{max(int(limit.rstrip('%')), min(100, 5 * (20 // nodes + 1)))}%"
+
+
+class Quota(DaemonKind):
+    key = "daemon-quota"
+    category = "risk"
+    trait = "a quota that has no room for another pod"
+    advice = "Let the quota cover a pod for each node that your cluster can have, and those of a surge."
+
+    def explains(self, case: NodeCase) -> bool:
+        has_quota = bool(case.setup.application.objects("ResourceQuota", case.daemon.ref.namespace))
+        return has_quota and case.reason == "FailedCreate" and (case.is_down or bool(case.harm.blocks))
+
+    def account(self, it: Subject) -> Account:
+        sentence = f"A ResourceQuota has no room for another pod of {it.title} beside those of "
+        sentence += f"{it.setup.stage.workers} nodes."
+        return Account(sentence, it.ref, assumes=grounds.cluster_assumed(it.setup, grounds.NODES))
 
 
 class NoPriority(DaemonKind):
@@ -85,9 +109,11 @@ class NoPriority(DaemonKind):
         if it.ref.namespace != "kube-system":
             condition = f"Your cluster admits {_CRITICAL} in its namespace. GKE does so only with a ResourceQuota for "
             condition += "that class."
-        cost = "Its pod displaces others on a full node, and is never evicted, even if it is the one that fills the "
-        cost += f"node. So give it a memory limit. {_cost_of_a_template(it)}"
-        return _offered(it, Mend(advice, (it.pod_patch({"priorityClassName": _CRITICAL}),), condition, cost))
+        drawback = "A critical pod displaces others, and is never evicted, even if it is the one that fills the node."
+        if not all("memory" in field_at(each, "resources", "limits") for each in it.workload.lasting_containers):
+            drawback += " Give each container a memory limit first."
+        patch = it.pod_patch({"priorityClassName": _CRITICAL})
+        return _offered(it, Mend(advice, (patch,), condition, drawback=drawback))
 
 
 class LowPriority(DaemonKind):
@@ -97,7 +123,7 @@ class LowPriority(DaemonKind):
     advice = f"If every node needs its pod, give it a class that preempts ordinary pods, such as {_CRITICAL}."
 
     def explains(self, case: NodeCase) -> bool:
-        was_not_placed = case.warning is not None and case.warning.reason == "FailedScheduling"
+        was_not_placed = case.reason == "FailedScheduling"
         return case.is_down and (case.fault == PRESSURE or (case.fault == FULL_NODE and was_not_placed))
 
     def account(self, it: Subject) -> Account:
@@ -125,7 +151,7 @@ class NoToleration(DaemonKind):
         tolerations = [*(it.workload.pod.get("tolerations") or ()), {"operator": "Exists", "effect": "NoSchedule"}]
         condition = "No taint of yours is meant to keep it off a node, also not that of the control plane."
         patch = it.pod_patch({"tolerations": tolerations})
-        return _offered(it, Mend(advice, (patch,), condition, _cost_of_a_template(it)))
+        return _offered(it, Mend(advice, (patch,), condition))
 
 
 class SurgeNeedsHostPort(DaemonKind):
@@ -136,6 +162,15 @@ class SurgeNeedsHostPort(DaemonKind):
     def explains(self, case: NodeCase) -> bool:
         surges = daemons.surge_of(case.daemon, case.harm.of_nodes)
         return bool(case.harm.blocks and surges and daemons.host_ports(case.daemon))
+
+    def blocked(self, case: Case) -> bool:
+        """The rollout that its Service's clients watch stalls for the same reason."""
+        daemon = case.workload
+        if daemon.ref.kind != daemons.DAEMON_SET or case.fault.progress != "rollout":
+            return False
+        return bool(daemons.surge_of(daemon, 1) and daemons.host_ports(daemon)) and case.is_stuck_for(
+            "FailedScheduling"
+        )
 
     def account(self, it: Subject) -> Account:
         port = daemons.host_ports(it.workload)[0][2]
@@ -150,8 +185,8 @@ class SurgeNeedsHostPort(DaemonKind):
         limit = _for_two_nodes(_rolling(it)["maxSurge"], nodes) if nodes > 2 else 1
         advice = f"Let the old pod end first, with maxSurge 0 and maxUnavailable {limit}."
         patch = it.patch({"updateStrategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": limit}}})
-        cost = "In a rollout, each node lacks the pod until its new one is ready."
-        return _offered(it, Mend(advice, (patch,), cost=cost, guards=_ROLLOUTS))
+        drawback = "Without maxSurge, each node lacks the pod in a rollout until its new one is ready."
+        return _offered(it, Mend(advice, (patch,), drawback=drawback, guards=_ROLLOUTS))
 
 
 class OneAtATime(DaemonKind):
@@ -183,8 +218,8 @@ class OneAtATime(DaemonKind):
             return Mend.withheld(advice, "the right percentage depends on your number of nodes, which --nodes states")
         condition = "Two nodes may lack its pod at the same time."
         patch = it.patch({"updateStrategy": {"rollingUpdate": {"maxUnavailable": limit}}})
-        cost = "A broken version reaches more nodes before its rollout stops."
-        return _offered(it, Mend(advice, (patch,), condition, cost, guards=(BROKEN_ROLLOUT,)))
+        drawback = f"With maxUnavailable {limit}, a broken version takes more nodes before its rollout stops."
+        return _offered(it, Mend(advice, (patch,), condition, drawback=drawback, guards=(BROKEN_ROLLOUT,)))
 
 
 class AllAtOnce(DaemonKind):
@@ -210,32 +245,32 @@ class NoProbe(DaemonKind):
     trait = "no readiness probe that would stop the rollout of a broken version"
 
     def explains(self, case: NodeCase) -> bool:
-        is_probed = any(each.keys() & {"readinessProbe", "startupProbe"} for each in case.daemon.containers)
+        is_probed = daemons.main_container(case.daemon).keys() & {"readinessProbe", "startupProbe"}
         return case.fault == BROKEN_ROLLOUT and case.is_down and not is_probed
 
     def account(self, it: Subject) -> Account:
-        sentence = f"{it.title} has no readiness probe, so a broken version counts as ready and its rollout goes on."
-        container = self._with_liveness(it) or it.workload.containers[0]
+        container = daemons.main_container(it.workload)
+        who = (
+            it.title if len(it.workload.lasting_containers) == 1 else f"The container {container['name']} of {it.title}"
+        )
+        sentence = f"{who} has no readiness probe, so a broken version counts as ready and its rollout goes on."
         return Account(sentence, it.ref, it.path("readinessProbe", container), (grounds.BROKEN,))
 
-    def _with_liveness(self, it: Subject) -> Object | None:
-        return next((container for container in it.workload.containers if "livenessProbe" in container), None)
-
     def mend(self, it: Subject) -> Mend:
-        """Only a probe that the manifest has already is known to be answered."""
+        """Only a probe that the manifest has already is known to be answered. No rollout has to guard either patch,
+        because a proof begins only when every node has an available pod."""
+        container = daemons.main_container(it.workload)
         # What a Service sends to these pods must not change by the way. Its own findings ask for a probe.
-        container = None if it.application.services_of(it.ref) else self._with_liveness(it)
-        if container is None:
+        if "livenessProbe" not in container or it.application.services_of(it.ref) or it.why_not_restart():
             advice = f"Add a readiness probe that the program answers, or else set minReadySeconds to {_MIN_READY}."
-            cost = f"Each step of a rollout takes {_MIN_READY} s longer, and only a version that ends within that "
-            cost += "time is stopped."
-            patch = it.patch({"minReadySeconds": _MIN_READY})
-            return _offered(it, Mend(advice, (patch,), cost=cost, guards=(ROLLOUT,)))
+            drawback = f"With minReadySeconds, each step of a rollout takes {_MIN_READY} s longer, and only a version "
+            drawback += "that ends within that time is stopped."
+            return _offered(it, Mend(advice, (it.patch({"minReadySeconds": _MIN_READY}),), drawback=drawback))
         advice = f"Let the check of its liveness probe decide the readiness of {container['name']} too."
         probe = {name: value for name, value in container["livenessProbe"].items() if name in _OF_A_PROBE}
         patch = it.pod_patch({"containers": [{"name": container["name"], "readinessProbe": probe}]})
-        cost = f"Each step of a rollout waits until that check passes. {_cost_of_a_template(it)}"
-        return _offered(it, Mend(advice, (patch,), cost=cost, guards=(ROLLOUT,)))
+        drawback = "Each step of a rollout waits until the new readiness probe passes."
+        return _offered(it, Mend(advice, (patch,), drawback=drawback))
 
 
 class UnexplainedOnNodes(DaemonKind):
@@ -291,6 +326,7 @@ class Restart(DaemonKind):
 
 
 KINDS: tuple[DaemonKind, ...] = (
+    Quota(),
     NoPriority(),
     LowPriority(),
     NoToleration(),

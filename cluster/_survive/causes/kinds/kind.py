@@ -45,7 +45,9 @@ class Mend:
 
     The faults `guards` are run with the patches in any case, because the patches could make them stall. If the mend
     `adds_pods`, any fault may have something new to show. A cause that `comes_with_being_alone` is the
-    price of a pod that is probably alone on purpose, and gets no number."""
+    price of a pod that is probably alone on purpose, and gets no number.
+
+    A `drawback` is a cost that lasts. It is said wherever the diff is offered."""
 
     advice: str
     patches: tuple[Object, ...] = ()
@@ -54,6 +56,11 @@ class Mend:
     guards: tuple[str, ...] = ()
     adds_pods: bool = False
     comes_with_being_alone: bool = False
+    drawback: str = ""
+
+    @property
+    def whole_cost(self) -> str:
+        return " ".join(filter(None, (self.drawback, self.cost)))
 
     @classmethod
     def withheld(cls, advice: str, because: str) -> Mend:

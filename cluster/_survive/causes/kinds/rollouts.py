@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster._kubernetes.api import views
-from cluster._survive.application import placement
+from cluster._survive.application import daemons, placement
 from cluster._survive.application.model import Ref
 from cluster._survive.application.placement import ZONE_KEYS
 from cluster._survive.causes.kinds.evidence import Case
@@ -165,6 +165,8 @@ class AntiAffinityBlocksSurge(_BlockedSurge):
 
     def blocked(self, case: Case) -> bool:
         is_exclusive = bool(placement.exclusive_keys(case.workload))
+        if case.workload.ref.kind == daemons.DAEMON_SET and daemons.host_ports(case.workload):
+            return False  # that is a cause of its own
         return case.fault.progress == "rollout" and is_exclusive and case.is_stuck_for("FailedScheduling")
 
     def account(self, it: Subject) -> Account:

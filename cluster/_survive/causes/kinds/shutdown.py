@@ -10,6 +10,7 @@ from dataclasses import replace
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application import environment
 from cluster._survive.application.model import Application, Workload
+from cluster._survive.application.monitoring import is_scraped
 from cluster._survive.application.pod_timing import hook_of, pre_stop_sleep
 from cluster._survive.application.setup import LAG
 from cluster._survive.causes.kinds.evidence import Case
@@ -58,14 +59,36 @@ def _sleeping(it: Subject, advice: str, seconds: int) -> Mend:
     return Mend(advice, (it.pod_patch(pod),), cost=cost)
 
 
+def _stops_early(case: Case) -> bool:
+    early = [pod for pod in case.leaving if case.ended_early(pod, case.server)]
+    return case.fault.replaces_pods and any(map(case.failed_at_handover, early))
+
+
+def _is_scraped(case: Case) -> bool:
+    return case.service is not None and is_scraped(case.setup.application, case.service)
+
+
+class MissedScrape(Kind):
+    key = "missed-scrape"
+    category = "inherent"
+    trait = "pods that a scraper misses while they are replaced"
+    advice = f"If clients do call that Service, go on serving for {PRE_STOP} s with a preStop hook."
+
+    def harmed(self, case: Case) -> bool:
+        return _stops_early(case) and _is_scraped(case)
+
+    def account(self, it: Subject) -> Account:
+        sentence = f"The Service of {it.name} seems to be there for a scraper, which asks each pod directly. A pod "
+        return Account(f"{sentence}that ends costs it a scrape.")
+
+
 class NoGracefulShutdown(Kind):
     key = "no-graceful-shutdown"
     trait = "pods that stop while requests still come"
     gain = "no pod ended while it still got requests"
 
     def harmed(self, case: Case) -> bool:
-        early = [pod for pod in case.leaving if case.ended_early(pod, case.server)]
-        return case.fault.replaces_pods and any(map(case.failed_at_handover, early))
+        return _stops_early(case) and not _is_scraped(case)
 
     def account(self, it: Subject) -> Account:
         sentence = f"The pods of {it.title} stop as soon as they are deleted, while requests still come for about "

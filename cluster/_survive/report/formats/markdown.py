@@ -28,6 +28,7 @@ def render(report: Report) -> str:
     if report.answer.nodes.table:
         lines += _grid(_node_table(report))
     conditions = [f"Apply it only if this is true. {condition}" for condition in report.diff_conditions]
+    conditions += [f"It has a cost. {drawback}" for drawback in report.diff_drawbacks]
     lines += _section("The diff", _items([*report.diff, *report.diff_omissions, *conditions]))
     legend = f"{report.table.brief_legend} {report.table.rows_legend}".strip() if is_brief else report.table.legend
     legends = filter(None, [legend if report.answer.services else "", report.nodes_legend])

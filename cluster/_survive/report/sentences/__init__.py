@@ -29,6 +29,7 @@ def report_of(survival: Survival) -> Report:
         warnings=list(warnings(gate)) if gate else [],
         diff=list(caveats.diff_text(survival)),
         diff_conditions=list(caveats.diff_conditions(survival)),
+        diff_drawbacks=list(caveats.diff_drawbacks(survival)),
         diff_omissions=list(caveats.diff_omissions(survival)),
         method=list(caveats.method(survival)),
         notes=list(caveats.notes(survival)),

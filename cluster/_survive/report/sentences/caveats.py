@@ -1,11 +1,11 @@
 """Words what the answer and its diff rest on, and what they leave out."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from cluster._experiments.report.code_spans import ours, with_commands
 from cluster._survive.phrases import distinct, grouped, listed
 from cluster._survive.report.harm_text import MARK, duration
-from cluster._survive.report.result import Survival
+from cluster._survive.report.result import Finding, Survival
 from cluster._survive.trials.daemon_faults import ALL_FAULTS
 from cluster._survive.trials.grounds import Ground
 from cluster._survive.trials.observation import JUDGE
@@ -85,10 +85,19 @@ def diff_text(survival: Survival) -> Iterator[str]:
 
 
 def diff_conditions(survival: Survival) -> Iterator[str]:
+    return _of_the_diff(survival, lambda finding: finding.condition)
+
+
+def diff_drawbacks(survival: Survival) -> Iterator[str]:
+    return _of_the_diff(survival, lambda finding: finding.drawback)
+
+
+def _of_the_diff(survival: Survival, text_of: Callable[[Finding], str]) -> Iterator[str]:
+    """Yields each text of the patches in the diff once, with the workloads that it is about."""
     included = survival.diff.included if survival.diff else ()
-    conditional = [finding for finding in survival.findings if finding.condition and finding.id in included]
-    for condition, findings in grouped(conditional, lambda finding: finding.condition).items():
-        yield f"For {listed(distinct(finding.workload for finding in findings))}: {condition}"
+    concerned = [finding for finding in survival.findings if text_of(finding) and finding.id in included]
+    for text, findings in grouped(concerned, text_of).items():
+        yield f"For {listed(distinct(finding.workload for finding in findings))}: {text}"
 
 
 def diff_omissions(survival: Survival) -> Iterator[str]:

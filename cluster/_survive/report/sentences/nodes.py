@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 
+from cluster._experiments.checkers.numbers import counted
 from cluster._survive.phrases import distinct, listed
-from cluster._survive.report.harm_text import MARK
+from cluster._survive.report.harm_text import MARK, duration
 from cluster._survive.report.result import Survival
-from cluster._survive.trials.daemon_faults import LOST_NODE_ROLLOUT, ROLLOUT
+from cluster._survive.trials.daemon_faults import BROKEN_ROLLOUT, LOST_NODE_ROLLOUT, PRESSURE, ROLLOUT
 from cluster._survive.trials.grounds import NODES
 
 
@@ -25,11 +26,23 @@ def harm_sentences(survival: Survival) -> Iterator[str]:
         yield f"Nodes were left without {_named(down)} under {under}."
     elif survival.is_known(*survival.nodes.daemon_sets):
         names = _named(distinct(name for row in table.values() for name in row if row[name].harm is not None))
-        if any(cell.harm and cell.harm.nodes for row in table.values() for cell in row.values()):
-            yield f"Nodes lacked {names} only where no manifest prevents that."
-        else:
-            yield f"No node lacked {names}."
+        yield from _lack_sentences(survival, names)
     yield from _stall_sentences(survival)
+
+
+def _lack_sentences(survival: Survival, names: str) -> Iterator[str]:
+    """Says what was seen if no DaemonSet went down. Only two faults can then leave a node without its pod."""
+    cells = ((fault, cell.harm) for fault, row in survival.nodes.table.items() for cell in row.values())
+    lacks = [(fault, harm) for fault, harm in cells if harm and harm.nodes]
+    if not lacks:
+        yield f"No node lacked {names}."
+    if gaps := [harm.seconds for _, harm in lacks if harm.recovered]:
+        yield f"Nodes lacked {names} for up to {duration(max(gaps))} while a pod started."
+    lasting = [(fault, harm.nodes) for fault, harm in lacks if not harm.recovered]
+    if taken := [count for fault, count in lasting if fault == BROKEN_ROLLOUT]:
+        yield f"A broken version took {counted(max(taken), 'node')} before its rollout stopped."
+    if any(fault == PRESSURE for fault, _ in lasting):
+        yield "A full disk evicted a DaemonSet's pod, as it does all ordinary pods."
 
 
 def _stall_sentences(survival: Survival) -> Iterator[str]:

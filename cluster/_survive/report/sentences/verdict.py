@@ -139,6 +139,9 @@ def _causes_sentences(survival: Survival) -> Iterator[str]:
         yield _found_sentence(listed(counts), len(items), helped)
     elif survival.is_known() and not survival.missing:
         yield "Nothing was found for you to mend." if survival.flaws else "No flaw was found."
+    left_out = survival.diff.left_out if survival.diff and survival.diff.file else ()
+    if lacking := sum(finding.patch_helped and finding.id in left_out for finding in survival.findings):
+        yield f"The diff lacks {lacking} of the patches that helped."
     if helped and (left_down := _entrances(survival, survival.left_down)):
         can = "can still" if set(left_down) <= set(_with_outcome(survival, "down")) else "can"
         yield f"With all patches, {listed(left_down)} {can} go down."
