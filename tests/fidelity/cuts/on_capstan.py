@@ -9,7 +9,9 @@ from tests.fidelity.cuts.on_kubernetes import TIMEOUT
 
 def in_the_simulator(case):
     """Returns the Outcomes by their subjects. A cut that shows nothing has none."""
-    options = ("--cuts", case.kind, "--victim", case.victim, "--seconds", case.seconds, "--timeout", f"{TIMEOUT}s")
+    options = ["--cuts", case.kind, "--seconds", case.seconds, "--timeout", f"{TIMEOUT}s"]
+    if case.kind != "masters":
+        options += ["--victim", case.victim]
     answer = answer_for([*_nodes(), *case.objects], "cap", "--start-time", f"{START}s", *options, "-f")
     (cut,) = answer["cuts"]
     return {} if cut["problem"] else dict(_outcomes(cut))

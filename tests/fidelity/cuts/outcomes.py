@@ -126,10 +126,11 @@ class _Run:
         figures = {"evicted": self._after_cut(min(evictions))}
         if not new:
             return Outcome("waits-for-pod", nodes, figures)
+        has_claim = any("persistentVolumeClaim" in volume for volume in new[0]["spec"]["volumes"])
         if not all(map(views.pod_node, new)):
-            return Outcome("waits-for-node", nodes, figures)
+            is_zone_lost = self._case.kind in ("zone", "minority")  # a disk can be used only in its zone
+            return Outcome("waits-for-disk" if has_claim and is_zone_lost else "waits-for-node", nodes, figures)
         if not all(map(views.pod_ready, new)):
-            has_claim = any("persistentVolumeClaim" in volume for volume in new[0]["spec"]["volumes"])
             return Outcome("waits-for-disk" if has_claim else "not-replaced", nodes, figures)
         serves = _is_running if workload["kind"] == "Job" else views.pod_ready
         figures["replaced"] = self._after_cut(max(self._first_time(pod, serves) for pod in new))
