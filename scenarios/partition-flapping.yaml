@@ -32,5 +32,5 @@ checks:
 - one-leader-per-term
 - lost-writes
 - converged
-- availability: {kind: write, atLeast: 70%}
+- availability: {kind: write, atLeast: 70%, within: 6s}
 - faults-hit: {atLeast: 60}

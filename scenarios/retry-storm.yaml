@@ -44,7 +44,7 @@ timeline:
 - delay: {by: 1s, from: "pods:default/", kinds: tcp.data}
   for: 3s
 checks:
-- availability: {site: worker-0, atLeast: 60%}
+- availability: {site: worker-0, atLeast: 60%, within: 12s}
 - availability: {site: worker-1, atLeast: 60%}
   expect: violated
   because: the retries keep up the overload that causes them

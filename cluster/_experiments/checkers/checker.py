@@ -23,6 +23,8 @@ Ground = Literal[_OfCheck, "work", "control", ""]
 Stake = Literal["writes", "operations"]
 """What a fault must have put at risk for a check of data: acknowledged writes that are to be kept, or the order of
 the operations during and after it."""
+Succession = Literal["eviction", "takeover", "election"]
+"""How a successor gets the place of a lost pod, of the holder of a Lease, or of the store's leader."""
 STORE, CLUSTER = "Capstan's store", "the cluster"
 COULD_NOT_START = "could not start"
 
@@ -338,6 +340,8 @@ class Needs:
     """It cannot judge what changes in the last seconds of a run, so the run waits for it (`quiet_time.py`)."""
     daemonsets: Literal["", "always", "if alone"] = ""
     """A fault must have touched a node of a DaemonSet: in any run, or if no other controller has pods of the user."""
+    after: Succession | None = None
+    """It guards what follows this, and has a gap if the faults did not get so far (`successors.py`)."""
 
     @property
     def of_all_types(self) -> bool:

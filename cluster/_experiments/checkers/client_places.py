@@ -78,7 +78,7 @@ def _place(cut: InjectedFault, sides: set[Names | None]) -> str:
     if not served:
         return "on no side, and reached all"
     place = "on every side" if len(served) == len(cut.groups) else f"with {listed_sides(served)}"
-    return f"{place}, or on none" if None in sides else place
+    return f"{place}, except those that reached all" if None in sides else place
 
 
 def _may_have_pods(side: Names) -> bool:

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
+from cluster._experiments.checkers.elections import Election, leader_at, leader_elections
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, Object
 from cluster._experiments.checkers.fault_windows import Window, struck_by
 from cluster._experiments.checkers.lost_hosts import (
@@ -29,7 +30,7 @@ from cluster._experiments.checkers.lost_hosts import (
     lost_nodes,
     timing_of,
 )
-from cluster._experiments.checkers.object_checks import journal_events, observer_events
+from cluster._experiments.checkers.object_checks import observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.reach import Reach
 from cluster._experiments.history.run import InjectedFault, ObjectEvent, Run
@@ -40,7 +41,6 @@ from cluster._kubernetes.api.selectors import from_workload_selector
 NAME = "failover"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
 _MANAGER = "kube-controller-manager"
-_Election = tuple[float, str]
 
 
 class _Cause(IntEnum):
@@ -58,7 +58,7 @@ class _LostLeadership(NamedTuple):
     fault: InjectedFault
     since: float
     old: str
-    after: _Election | None
+    after: Election | None
     cause: _Cause
 
 
@@ -107,19 +107,9 @@ def _check_failover(run: Run, options: Options) -> Finding:
 # ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _leader_elections(run: Run, role: str) -> list[_Election]:
-    """(time, host) of each election: of the store by term, of other components by their Lease."""
-    found = []
-    for time, host, data, _ in journal_events(run, "role"):
-        of_role = type(data.get("term")) is int if role == "store" else data.get("name") == role
-        if of_role and data.get("role") == "leader":
-            found.append((time, host))
-    return found
-
-
 def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) -> None:
     role, within = options["role"], options["within"]
-    elections = _leader_elections(run, role)
+    elections = leader_elections(run, role)
     for fault, since, old, after, _ in _lost_leaderships(run, role, elections, report):
         report.looked_at += 1
         report.hosts += [old, *struck_by([fault])]
@@ -140,25 +130,23 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
 
 
 def _lost_leaderships(
-    run: Run, role: str, elections: Sequence[_Election], report: _FailoverReport
+    run: Run, role: str, elections: Sequence[Election], report: _FailoverReport
 ) -> list[_LostLeadership]:
     """Returns the leaderships that faults have ended or had to. An election is the work of its likeliest causes."""
     found = list(_suspects(run, role, elections, report))
-    likeliest: dict[_Election | None, _Cause] = {}
+    likeliest: dict[Election | None, _Cause] = {}
     for each in found:
         likeliest[each.after] = max(each.cause, likeliest.get(each.after, each.cause))
     return [each for each in found if each.cause == likeliest[each.after]]
 
 
-def _suspects(
-    run: Run, role: str, elections: Sequence[_Election], report: _FailoverReport
-) -> Iterator[_LostLeadership]:
+def _suspects(run: Run, role: str, elections: Sequence[Election], report: _FailoverReport) -> Iterator[_LostLeadership]:
     for fault in run.strikes:
-        old = _leader_at(elections, fault.since)
+        old = leader_at(elections, fault.since)
         if not old:
             continue
         # A host that has handed over before it went away, as a replaced member does, leaves nothing to elect.
-        losses = [loss for loss in losses_of_leader(run, fault, old, role) if _leader_at(elections, loss.since) == old]
+        losses = [loss for loss in losses_of_leader(run, fault, old, role) if leader_at(elections, loss.since) == old]
         since = losses[0].since if losses else fault.since
         after = next((election for election in elections if election[0] > since), None)
         timeout = leader_timeout(run, role, since)
@@ -169,10 +157,6 @@ def _suspects(
             yield _LostLeadership(fault, since, old, after, _Cause.LIKELY if is_likely else _Cause.POSSIBLE)
         elif losses:
             report.excuses.append(_excuse(losses[0], "nothing could take over"))
-
-
-def _leader_at(elections: Sequence[_Election], moment: float) -> str:
-    return next((host for time, host in reversed(elections) if time <= moment), "")
 
 
 def _is_within(time: float, windows: Iterable[Window]) -> bool:
@@ -263,7 +247,7 @@ def _check_announced(
 def _after_takeovers(run: Run, step: FailoverStep, renewed: float, loss: Loss) -> FailoverStep:
     """Returns the step with its latest time counted from the last election of a manager that came before it."""
     until = loss.until + leader_timeout(run, _MANAGER, loss.until) if step.seconds is None else renewed + step.seconds
-    delays = (time - renewed for time, _ in _leader_elections(run, _MANAGER) if renewed < time <= until)
+    delays = (time - renewed for time, _ in leader_elections(run, _MANAGER) if renewed < time <= until)
     return step.after_election(max(delays, default=0.0))
 
 

@@ -163,7 +163,8 @@ def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, s
 def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
     weak = [each for application in applications for each in weaknesses(run, application)]
     yield from (gap("weak-fault", fault=each.fault.name, lacking=each.lacking) for each in weak)
-    healed = (fault for fault in hitting(run) if fault.healed_at_once and not fault.did(*BEYOND_HEALING))
+    missed = (fault for fault in run.strikes if fault.proof == "nothing to hit" and not (fault.error or fault.may_miss))
+    healed = (fault for fault in (*hitting(run), *missed) if fault.healed_at_once and not fault.did(*BEYOND_HEALING))
     if brief := [fault for fault in healed if all(each.fault is not fault for each in weak)]:
         yield gap("healed-at-once", faults=listed_faults(brief))
     yield from (gap("fault-left-out", place=event.place) for event in run.moments if event.role == "left out")

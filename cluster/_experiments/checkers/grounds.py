@@ -23,12 +23,12 @@ other grounds are those of the whole run.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
 from cluster._base.cluster_names import HUB, in_world
-from cluster._experiments.checkers import chances, fairness, gaps, own_clients, run_validity
+from cluster._experiments.checkers import chances, fairness, gaps, limits, own_clients, run_validity, successors
 from cluster._experiments.checkers import clusters as member_clusters
 from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import COULD_NOT_START, Chances, Check, Finding, Missing, PodChoice
@@ -44,7 +44,7 @@ from cluster._experiments.checkers.partition_sides import Sides, sides_of
 from cluster._experiments.checkers.risk import Exposure
 from cluster._experiments.checkers.stand_ins import StandIn, among, stand_ins, unenforced
 from cluster._experiments.checkers.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
-from cluster._experiments.checkers.unmet_cuts import Cuts
+from cluster._experiments.checkers.unmet_cuts import HEALED_AT_ONCE, Cuts
 from cluster._experiments.checkers.work.mechanisms import Mechanisms
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.record import FINAL_MODE
@@ -129,7 +129,18 @@ class Grounds:
         case = _Case(check, options, subject, own_clients_read(self._recorded, check, options))
         finding = self._with_sides(self._in_clusters(name, case), case)
         finding = self._with_daemonsets(finding, check)
+        if finding.outcome == "ok":
+            finding = replace(finding, gaps=(*finding.gaps, *self._gaps_of_ok(finding, case)))
         return replace(finding, subject=subject.name, about=subject.about)
+
+    def _gaps_of_ok(self, finding: Finding, case: _Case) -> Iterator[gaps.Gap]:
+        needs = case.check.needs
+        if needs.after:
+            yield from successors.gaps(self._recorded, finding.check, needs.after)
+        if needs.requests:
+            cluster = case.options.values.get("cluster")
+            run = self._parts[cluster] if cluster else self.run
+            yield from limits.gaps(run, case.check, case.options, finding, self._availability)
 
     def _with_daemonsets(self, finding: Finding, check: Check) -> Finding:
         if finding.outcome != "ok" or not check.needs.daemonsets:
@@ -412,9 +423,8 @@ class Grounds:
         """The first entry of the timeline that hit nothing. For a cut, it says where the clients belong."""
         if (fault := run_validity.first_missed(self._recorded)) is None:
             return None
-        return Missing(
-            "fault", "; ".join(filter(None, (run_validity.missed_entry(self._recorded), self.cuts.remedy(fault))))
-        )
+        remedy = self.cuts.remedy(fault) or (HEALED_AT_ONCE if fault.healed_at_once else "")
+        return Missing("fault", "; ".join(filter(None, (run_validity.missed_entry(self._recorded), remedy))))
 
     @cached_property
     def mechanisms(self) -> Mechanisms:

@@ -12,7 +12,15 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster._base import timers
-from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Violation, nothing_to_check, summarize
+from cluster._experiments.checkers.checker import (
+    MAX_SENTENCES,
+    Check,
+    Finding,
+    Needs,
+    Violation,
+    nothing_to_check,
+    summarize,
+)
 from cluster._experiments.checkers.fault_windows import STORE_PREFIX
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -270,6 +278,7 @@ CHECKS: Mapping[str, Check] = {
         _check_one_leader_per_term,
         RECORDS,
         about="store",
+        needs=Needs(after="election"),
     ),
     "term-never-back": Check(
         "The term of a store member never goes back.", _check_terms_monotonic, RECORDS, about="store"
@@ -296,6 +305,7 @@ CHECKS: Mapping[str, Check] = {
         _check_leader_completeness,
         RECORDS,
         about="store",
+        needs=Needs(after="election"),
     ),
     "log-matching-from-journal": Check(
         "Raft, state machine safety: members that applied the same log index have the same state.",

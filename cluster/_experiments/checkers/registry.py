@@ -16,6 +16,7 @@ from cluster._experiments.checkers import (
     fairness,
     inspection,
     own_check,
+    partial_cuts,
     raft,
     run_validity,
 )
@@ -246,7 +247,10 @@ def _gaps(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Gap]:
     yield from fairness.gaps(grounds.run, grounds.subjects, applications, store=store)
     yield from grounds.unrisked
     yield from grounds.mechanisms.gaps()
-    yield from unjudged_data(grounds.run, applications, [check_named(r.finding.check) for r in results])
+    checks = [check_named(r.finding.check) for r in results]
+    yield from unjudged_data(grounds.run, applications, checks)
+    if all(result.finding.outcome == "ok" for result in results):
+        yield from partial_cuts.gaps(grounds.run, checks)
     if failing := grounds.with_uncounted_failures([name for each in applications for name in each.workloads]):
         yield gap("failures-uncounted", workloads=", ".join(failing))
     for result in results:

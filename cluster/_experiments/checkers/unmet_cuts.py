@@ -37,8 +37,9 @@ from cluster._world.faults import OUTSIDE, POD
 
 Meeting = Literal["met", "control plane", "too brief", "no request", "on no side", "on one side"]
 """How the requests stood to a cut. The last two say where their clients were when none could have met it."""
+HEALED_AT_ONCE = "it was healed at once; give it `for` and `blocking: true`, or `wait` before the `heal`"
 _REMEDIES: dict[Meeting, str] = {
-    "too brief": "it was healed at once; give it `for` and `blocking: true`, or `wait` before the `heal`",
+    "too brief": HEALED_AT_ONCE,
     "no request": "no client asked while it lasted; let it last longer, or raise the workload's `rate`",
     "on no side": (
         "the clients were on none of its sides, and so reached all; put them on one with `at`, or leave `at` out, "

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from cluster._base.printable import printable
 from cluster._experiments.checkers.checker import Places, Risk, Verdict
+from cluster._experiments.checkers.elections import spared_leader
 from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.numbers import counted
@@ -19,7 +20,7 @@ from cluster._experiments.report.verdict import painted, power_cuts, tag, untouc
 _MOST_WORDS = 80
 _LONGEST_FAULT = 160
 _LINES = """{title}
-{faults} {untouched} {pods} {stress} {checks} {finding}
+{faults} {untouched} {pods} {leader} {stress} {checks} {finding}
 {measured} {stale} {syncs}
 {places}
 {tasks}
@@ -34,7 +35,6 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
     gaps = [[f"Not tested: {gap}.", f"`--details` explains the gap {gap.key}."] for gap in doubts]
     first_gap, second_gap, *_ = *gaps, [""], [""]
     title, subject = run.meta.title or run.meta.scenario, tag(verdict.subject)
-    stale = sum(o.mode == "serializable" and o.kind == "read" and o.outcome == "ok" for o in run.operations)
     last = printable(where_to_read(report))
     parts = {
         "word": ["HOLDS"],
@@ -45,6 +45,7 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "second_gap": second_gap,
         "untouched": [untouched(verdict), "Some application was not touched." if untouched(verdict) else ""],
         "checks": _checks(verdict),
+        "leader": [spared_leader(run) if verdict.about == "store" else "", ""],
         "places": _places(verdict.places),
         "title": [title + subject, run.meta.scenario + subject, ""],
         "stress": [next(shortfalls(run), ""), ""],
@@ -52,10 +53,14 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "measured": measured(run),
         "unreal": _unreal(run, verdict),
         "syncs": [power_cuts(verdict.risk) if verdict.risk else "", ""],
-        "stale": [f"{counted(stale, 'serializable read')} may have been stale." if stale else "", ""],
-        "pods": [_pods(verdict.risk) if verdict.risk else "", ""],
+        "stale": [_stale(run, verdict), ""],
+        "pods": [_pods(run, verdict.risk) if verdict.risk else "", ""],
         "finding": [_finding(verdict), ""],
     }
+    if gaps or parts["leader"][0]:  # a doubt is weighed by the fault and the figures, so these get their room first
+        order = [name for name in parts if name != "places"]
+        order.insert(order.index("measured") + 1, "places")
+        parts = {name: parts[name] for name in order}
     first, *rest = (" ".join(line.split()) for line in _LINES.format_map(_fitted(parts)).splitlines())
     return "\n".join([f"{painted('holds', 'HOLDS', colour)}  {first}".rstrip(), *filter(None, rest), last])
 
@@ -106,10 +111,22 @@ def _places(places: Places | None) -> list[str]:
     return [" ".join([*places.rules, where, *places.remarks]), " ".join([where, *places.remarks[:1]]), last]
 
 
-def _pods(risk: Risk) -> str:
+def _stale(run: Run, verdict: Verdict) -> str:
+    if any(result.finding.check == "staleness" for result in verdict.results):
+        return ""  # that check has measured what this sentence would only suspect
+    reads = sum(o.mode == "serializable" and o.kind == "read" and o.outcome == "ok" for o in run.operations)
+    return f"{counted(reads, 'serializable read')} may have been stale." if reads else ""
+
+
+def _pods(run: Run, risk: Risk) -> str:
     struck = (risk.struck_serving_clients or 0) + (risk.struck_serving_peers or 0)
     serving = struck + (risk.spared_serving or 0)
-    return f"That hit {struck} of {counted(serving, 'serving pod')}." if serving else ""
+    if not serving:
+        return ""
+    share, faults = f"{struck} of {counted(serving, 'serving pod')}", hitting(run)
+    if faults and all(fault.did("cut") for fault in faults):  # a cut strikes no pod, and reaches those on all sides
+        return f"{share} lost connections or readiness."
+    return f"That hit {share}."
 
 
 def _checks(verdict: Verdict) -> list[str]:

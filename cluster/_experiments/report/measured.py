@@ -8,13 +8,16 @@ from collections.abc import Sequence
 from cluster._experiments.checkers.chances import time_of_effect
 from cluster._experiments.checkers.clients.acknowledged import is_write
 from cluster._experiments.checkers.clients.requests import (
+    HELD_BACK,
     Request,
+    by_group,
+    due_within,
     interrupted,
     longest_silence,
     requests_of,
     workload_of,
 )
-from cluster._experiments.checkers.fault_windows import counted_windows, hitting, in_any_window
+from cluster._experiments.checkers.fault_windows import counted_windows, hitting
 from cluster._experiments.checkers.numbers import counted, duration
 from cluster._experiments.history.run import Run
 
@@ -31,11 +34,15 @@ def measured(run: Run) -> list[str]:
         return [_last_await(run), ""]
     when, requests = _under_faults(run, everything)
     answers = f"{when}, clients got answers to {_answered(requests)} of {counted(len(requests), 'request')}"
-    silence = longest_silence(run, everything).seconds
-    waited = f"The longest time without an answer was {duration(silence)}."
+    silence = longest_silence(run, everything)
+    is_local = silence.seconds >= _NOTICEABLE and len(by_group(everything)) > 1
+    whose = f", for {silence.group}" if is_local and silence.group else ""
+    waited = f"The longest time without any answer was {duration(silence.seconds)}{whose}."
     both = f"{answers}{_worst_part(requests)}. {waited}"
-    slowest = max((request.latency for request in requests if request.outcome == "ok"), default=0.0)
-    slow = f" The slowest answer took {duration(slowest)}." if slowest > silence + _NOTICEABLE else ""
+    slowest = max(
+        (request.latency for request in requests if request.outcome == "ok" or request.error == HELD_BACK), default=0.0
+    )
+    slow = f" The slowest answer took {duration(slowest)}." if slowest > silence.seconds + _NOTICEABLE else ""
     return [both + slow, both, waited]
 
 
@@ -55,7 +62,7 @@ def _beginnings(run: Run) -> list[tuple[float, str]]:
 def _under_faults(run: Run, requests: list[Request]) -> tuple[str, list[Request]]:
     """The harm of a change, or of a fault such as a deletion, has no known end."""
     faults, windows = hitting(run), counted_windows(run, "faults")
-    during = [request for request in requests if in_any_window(request.due, windows)]
+    during = due_within(requests, windows)
     if during and any(time_of_effect(run, fault)[1] < math.inf for fault in faults):
         return "During the faults" if faults[1:] else "During the fault", during
     since, _ = min(_beginnings(run), default=(math.inf, ""))
@@ -76,7 +83,7 @@ def _worst_part(requests: Sequence[Request]) -> str:
     (noun, place), worst = min(parts.items(), key=lambda part: (share_answered(part[1]), -len(part[1])))
     if share_answered(worst) >= share_answered(requests) - _MUCH_WORSE:
         return ""
-    return f", but to {_answered(worst)} of {counted(len(worst), noun)}{place}"
+    return f" (worst part: {_answered(worst)} of {counted(len(worst), noun)}{place})"
 
 
 def _last_await(run: Run) -> str:

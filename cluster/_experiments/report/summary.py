@@ -17,6 +17,7 @@ from cluster._experiments.checkers.clients.requests import (
     longest_silence,
     requests_of,
 )
+from cluster._experiments.checkers.elections import spared_leader
 from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.numbers import counted, percent
 from cluster._experiments.checkers.registry import grounds_of
@@ -67,6 +68,8 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     checks = _checks(results, colour)
     rest = [*_faults(run), *(f"  {text}" for text in dict.fromkeys(shortfalls(run)))]
     rest += [f"  {sentence}" for sentence in verdict.places.sentences] if verdict.places else []
+    if verdict.about == "store" and (leader := spared_leader(run)):
+        rest.append(f"  {leader}")
     rest += [*_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict, with_mistakes=False)
     if meta.replay:

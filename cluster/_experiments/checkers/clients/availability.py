@@ -16,11 +16,13 @@ from cluster._base.errors import REASONS
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.left_out import LeftOut
 from cluster._experiments.checkers.clients.requests import (
+    HELD_BACK,
     Request,
     Silence,
     answers,
     by_group,
     dealt_to_minority,
+    due_within,
     format_answers,
     interrupted,
     longest_silence,
@@ -125,7 +127,7 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
     left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
     matching = [r for r in matching if r.number not in unfinished]
     matching, in_minority = _without_minority(run, matching, options)
-    requests = [r for r in matching if in_any_window(r.due, chosen)]
+    requests = due_within(matching, chosen)
     if not requests:
         return None
     silence, counts = longest_silence(run, matching, chosen), Counter(r.outcome for r in requests)
@@ -169,6 +171,8 @@ def _summary(run: Run, found: _Measurement, options: Options) -> str:
         parts = [f"{in_time} of {which} were answered, and {late}"]
     else:
         parts = [f"{percent(answered, least, most)} of {which} were answered{_failures(found)}"]
+    if held := sum(r.error == HELD_BACK for r in found.requests):
+        parts[0] += f" ({counted(held, 'answer')} came only when the fault was over)"
     if found.too_few or (is_ok and least is not None):
         parts.append(f"at least {percent(least, answered)} must be answered")
     if found.too_many or (is_ok and most is not None):

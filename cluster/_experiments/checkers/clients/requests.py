@@ -17,9 +17,10 @@ from typing import NamedTuple
 from cluster._experiments.checkers.fault_windows import Window, cuts_of, fault_end
 from cluster._experiments.checkers.numbers import duration
 from cluster._experiments.history.record import CLIENT_OFF, FINAL_MODE, NEVER, Operation, Outcome
-from cluster._experiments.history.run import Run
+from cluster._experiments.history.run import AT_ONCE, Run
 
 EXPIRED = "timed out while its client waited for an earlier answer"
+HELD_BACK = "answered only after the fault"
 ALWAYS = ((-math.inf, math.inf),)
 
 
@@ -56,6 +57,26 @@ def requests_of(operations: Iterable[Operation], left_out: Collection[int] = ())
                 yield Request(due + turn * interval, "unknown", EXPIRED, number, o)
             else:
                 yield Request(due + turn * interval, o.outcome, o.error, number, o)
+
+
+def due_within(requests: Sequence[Request], windows: Sequence[Window]) -> list[Request]:
+    """Returns the requests that were due in the windows. One that a fault held back to its end counts as unanswered.
+
+    A client with a long timeout gets its answer when the cut heals, which shows no service during the cut. But some
+    request is always under way when a fault ends. So it was held back only if, by then, it had waited longer than any
+    request that was answered in time."""
+    ends = [next((end for since, end in windows if since <= r.due < end), None) for r in requests]
+    due = [(request, end) for request, end in zip(requests, ends, strict=True) if end is not None]
+    if not due:
+        return []
+    usual = [r.latency for r, end in due if r.outcome == "ok" and r.operation.end < end]
+    usual += [r.latency for r in requests if r.outcome == "ok" and r.operation.end < windows[0][0]]
+    patience = max([AT_ONCE, *usual])
+    found = []
+    for request, end in due:
+        was_held = request.outcome == "ok" and request.operation.end >= end and end - request.due > patience
+        found.append(request._replace(outcome="unknown", error=HELD_BACK) if was_held else request)
+    return found
 
 
 def interrupted(run: Run) -> set[int]:

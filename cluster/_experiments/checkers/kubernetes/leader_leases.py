@@ -102,6 +102,6 @@ CHECKS: Mapping[str, Check] = {
         check_lease_holders,
         ("records", "events"),
         {"slack": Option("duration", "time that a request may take from the old leader to the apiserver", 0.3)},
-        needs=Needs(kinds=("Lease",)),
+        needs=Needs(kinds=("Lease",), after="takeover"),
     ),
 }

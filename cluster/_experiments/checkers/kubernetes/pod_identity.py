@@ -188,7 +188,7 @@ CHECKS: Mapping[str, Check] = {
         "No two pods of the same name run at the same time, on whatever nodes.",
         _check_one_running_pod,
         ("records", "events", "strikes"),
-        needs=Needs(kinds=("Pod", "Node")),
+        needs=Needs(kinds=("Pod", "Node"), after="eviction"),
     ),
     "terminating-explained": Check(
         "Every pod that stays Terminating has a known reason, such as a finalizer or a lost node.",

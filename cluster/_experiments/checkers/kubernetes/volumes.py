@@ -196,7 +196,7 @@ CHECKS: Mapping[str, Check] = {
         "No two nodes have a ReadWriteOnce disk mounted for writing in running containers at the same time.",
         _check_one_writer,
         ("records", "events", "strikes"),
-        needs=Needs(kinds=None),
+        needs=Needs(kinds=None, after="eviction"),
     ),
     "claims-keep-volumes": Check(
         "A volume serves one claim and stays as long as that; a claim stays as long as a pod runs with it.",

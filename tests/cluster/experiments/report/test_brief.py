@@ -70,15 +70,15 @@ def test_neither_the_calm_time_nor_another_site_hides_an_outage():
     served = [write(1, at, at + 0.01, site="master-1") for at in range(10)]
     cut_off = [write(1, at, at + 0.01, site="master-0", outcome="fail" if 4 <= at < 6 else "ok") for at in range(10)]
     assert screen(run(operations=served + cut_off, strikes=[cut(4, 6)])).splitlines()[2] == (
-        "During the fault, clients got answers to 2 of 4 requests, but to 0 of 2 requests at master-0. "
-        "The longest time without an answer was 2.01 s."
+        "During the fault, clients got answers to 2 of 4 requests (worst part: 0 of 2 requests at master-0). "
+        "The longest time without any answer was 2.01 s, for master-0."
     )
 
 
 def test_quick_reads_hide_no_refused_write_and_no_slow_answer():
     reads = [read(1, at, at + 0.01, mode="serializable") for at in range(5)]
     text = screen(run(operations=[*reads, read(1, 1, 4), write(1, 2, 2.1, outcome="fail")], strikes=[cut(1, 5)]))
-    assert "but to 0 of 1 write." in text
+    assert "(worst part: 0 of 1 write)." in text
     assert "The slowest answer took 3.00 s. 5 serializable reads may have been stale." in text
 
 
@@ -101,8 +101,9 @@ def test_it_says_whether_faults_overlapped(action, until, overlap):
 @pytest.mark.parametrize("startup", [0.0, 5.0, None])
 def test_struck_pods_are_counted_and_an_instant_start_is_not_real(startup):
     risk = Risk(None, 1, struck_serving_clients=1, spared_serving=2, simulated_starts=1)
-    text = screen(with_meta(run(strikes=[cut(1, 2)]), startup=startup), risk)
+    text = screen(with_meta(run(strikes=[strike("kill", 1, 2)]), startup=startup), risk)
     assert "That hit 1 of 3 serving pods." in text
+    assert "1 of 3 serving pods lost connections or readiness." in screen(run(strikes=[cut(1, 2)]), risk)
     assert ("started in no time" in text) == (startup == 0)
 
 

@@ -1,0 +1,68 @@
+"""Says whether a check that guards a succession has seen one.
+
+Some checks can hardly fail until a successor takes the place of what was lost: a second pod of one name needs the
+eviction of the first, and a second leader needs an election. A cut of 6 s evicts no pod, so such a check is ok whatever
+the cluster would do afterwards. A scenario with `tests` has said what it is about, and `work/` judges that instead.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from cluster._experiments.checkers.checker import Succession
+from cluster._experiments.checkers.elections import lasting_leader
+from cluster._experiments.checkers.failover_timeline import predict_steps
+from cluster._experiments.checkers.fault_windows import hitting
+from cluster._experiments.checkers.gaps import Gap, gap
+from cluster._experiments.checkers.lost_hosts import leader_timeout, losses_of_leader, timing_of
+from cluster._experiments.checkers.object_checks import observer_events
+from cluster._experiments.checkers.work.timers import WAITS, longest_node_loss
+from cluster._experiments.history.effects import NOT_RUNNING
+from cluster._experiments.history.run import InjectedFault, Run
+from cluster._kubernetes.api import meta
+
+_OF_LEADERS = {
+    "election": (("store",), "elections", "the store could have elected another leader"),
+    "takeover": (("kube-controller-manager", "kube-scheduler"), "lease-takeover", "a standby could have taken over"),
+}
+"""For each succession of leaders, their roles, its mechanism, and its event in words."""
+
+
+def gaps(run: Run, check: str, succession: Succession) -> Iterator[Gap]:
+    faults = [fault for fault in hitting(run) if fault.did("cut", *NOT_RUNNING)]
+    if not faults or run.meta.tests or run.members:
+        return
+    if succession == "eviction":
+        yield from _without_eviction(run, check)
+        return
+    roles, mechanism, event = _OF_LEADERS[succession]
+    for role in roles:
+        if needed := _unexpired_timeout(run, role, faults):
+            yield _too_short(mechanism, event, needed)
+
+
+def _without_eviction(run: Run, check: str) -> Iterator[Gap]:
+    began, _ = run.meta.phases.get("timeline", (0.0, 0.0))
+    later = (event for event in observer_events(run, "Pod") if event.time >= began)
+    if any(event.type == "DELETED" or meta.deleting(event.object) for event in later):
+        return
+    _, needed = predict_steps(timing_of(run))["evicted"]
+    if 0 < longest_node_loss(run) < needed:
+        yield _too_short("toleration-time", WAITS["toleration-time"].event, needed)
+    else:
+        yield gap("no-pod-replaced", check=check)
+
+
+def _unexpired_timeout(run: Run, role: str, faults: list[InjectedFault]) -> float:
+    """Returns how long a leader must be lost, if it was lost for less than that and has kept its role, or else 0."""
+    leader = lasting_leader(run, role, min(fault.since for fault in faults))
+    if not leader:
+        return 0.0
+    losses = [loss.seconds for fault in faults for loss in losses_of_leader(run, fault, leader, role)]
+    needed = leader_timeout(run, role)
+    return needed if losses and max(losses) < needed else 0.0
+
+
+def _too_short(mechanism: str, event: str, seconds: float) -> Gap:
+    return gap("fault-too-short", mechanism=mechanism, event=f"{event}, which takes up to {math.ceil(seconds)} s")
