@@ -241,6 +241,8 @@ class Runner:
             await finish(self.context, self.context.inspector)
         await self.workloads.finish_commands()
         await self.workloads.stop()
+        if not self.scenario.awaits_recovery:
+            return
         await self.workloads.read_finally()
         for cluster in self.context.clusters():
             cluster.log.finals.update(await final_state.collect(cluster))

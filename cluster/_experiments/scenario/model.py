@@ -380,7 +380,7 @@ class Scenario:
     states_settle: bool = field(default=False, compare=False)
     """Whether the file states `settle`, though perhaps with the default value."""
     awaits_recovery: bool = True
-    """Whether the run waits after the healing until the nodes and the steady state are back. No file states it."""
+    """Whether the run waits after the healing until all is back, and reads the final state. No file states it."""
 
     @property
     def waits_for_checks(self) -> bool:

@@ -4,7 +4,7 @@ Some hosts skip the routine among them while all of them run and no rule concern
 `RECOVERY` seconds after its end they do all of it. So they notice the fault, and what it has lost, by their own means.
 
 Several masters also skip some routine during a partition, once they have *settled*: all of them run, they fall into
-sides that reach nothing of each other, and no process or rule has changed for `RECOVERY` seconds. Say that the leading
+sides that reach nothing of each other, and those have not changed for `RECOVERY` seconds. Say that the leading
 one of three is cut off at 0 s. A standby takes its Lease at 19 s and renews it until 30 s. From then on nobody renews
 or reads that Lease, and the lone master does not retry its watches. The healing lets all go on in their old phases.
 """
@@ -37,6 +37,7 @@ class RoutineTimers:
         self._leases: dict[str, _LeaseTimer] = {}
         self._minorities: dict[str, _SkippingTimer] = {}
         """The timers of the masters' retries, by machine."""
+        self._sides: Mapping[str, frozenset[str]] = {}
 
     def among(self, hosts: Sequence[Address]) -> RoutineTimer:
         key = tuple(sorted(hosts))
@@ -47,30 +48,32 @@ class RoutineTimers:
     def for_lease(self, name: str) -> RoutineTimer:
         if name not in self._leases:
             self._leases[name] = _LeaseTimer(self.network, is_faulty=True)
-            self._leases[name].update(is_faulty=not self._sides())
+            self._leases[name].update(is_faulty=not self._sides)
         return self._leases[name]
 
     def without_quorum(self, machine: str) -> RoutineTimer:
         if machine not in self._minorities:
             self._minorities[machine] = _SkippingTimer(self.network, is_faulty=True)
-            self._minorities[machine].update(is_faulty=not _is_in_minority(machine, self._sides()))
+            self._minorities[machine].update(is_faulty=not _is_in_minority(machine, self._sides))
         return self._minorities[machine]
 
     def update(self) -> None:
         """Call it whenever a process or a rule has changed."""
         for hosts, timer in self._timers.items():
             timer.update(is_faulty=self._is_faulty(hosts))
-        if not self.has_standbys:
-            return
+        if self.has_standbys and (sides := self._find_sides()) != self._sides:
+            self._settle_anew(sides)
+
+    def _settle_anew(self, sides: Mapping[str, frozenset[str]]) -> None:
+        self._sides = sides
         for timer in (*self._leases.values(), *self._minorities.values()):
-            timer.update(is_faulty=True)  # after any change, the masters have to settle again
-        sides = self._sides()
+            timer.update(is_faulty=True)
         for timer in self._leases.values():
             timer.update(is_faulty=not sides)
         for machine, timer in self._minorities.items():
             timer.update(is_faulty=not _is_in_minority(machine, sides))
 
-    def _sides(self) -> dict[str, frozenset[str]]:
+    def _find_sides(self) -> dict[str, frozenset[str]]:
         """Returns for each master those on its side. It is empty if any other fault keeps them from settling."""
         network, rules = self.network, self.network.rules.rules
         hosts = [host for host in network.hosts.values() if _is_of_master(host)]
