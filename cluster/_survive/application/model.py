@@ -129,6 +129,8 @@ class Application:
         found = [self._workload(obj) for kind in WORKLOAD_KINDS for obj in self.objects(kind)]
         self.workloads = {each.ref: replace(each, pods=self._selector(each)) for each in found if each.replicas}
         self._has_namespaces = len({workload.ref.namespace for workload in found}) > 1
+        jobs = by_key((ref.name, ref.namespace) for ref in self._labels if ref.kind in BATCH_KINDS)
+        self._ambiguous_jobs = {name for name, namespaces in jobs.items() if len(set(namespaces)) > 1}
         self.services = {Ref.of(obj): self._service(obj) for obj in self.objects("Service")}
         self._services = by_key((ref, each.ref) for each in self.services.values() for ref in each.workloads)
         self._budgets = by_key((ref, each) for each in self.objects(BUDGET) for ref in self.behind(Ref.of(each)))
@@ -154,7 +156,8 @@ class Application:
         return lambda kind, name: self.find(Ref(kind, namespace, name))
 
     def name_of(self, ref: Ref) -> str:
-        return f"{ref.name}.{ref.namespace}" if self._has_namespaces and ref.namespace else ref.name
+        is_ambiguous = self._has_namespaces or (ref.kind in BATCH_KINDS and ref.name in self._ambiguous_jobs)
+        return f"{ref.name}.{ref.namespace}" if is_ambiguous and ref.namespace else ref.name
 
     def distinct_name_of(self, ref: Ref) -> str:
         """Returns a name for the files about a workload. It begins with the kind if another one has the same name."""

@@ -25,6 +25,8 @@ def to_data(answer: Answer) -> dict[str, Any]:
         "needs": _plain(answer.needs),
         "cuts": _plain(answer.cuts),
         "untried": dict(answer.untried),
+        "untriedChanges": dict(answer.untried_changes),
+        "idleJobs": list(answer.idle_jobs),
         "unanswered": list(answer.unanswered),
         "unread": [{"name": part.name, "reason": part.reason, "remedy": part.remedy} for part in answer.unread],
         "limits": sentences.limits(answer),

@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster._base.errors import UsageError
-from cluster._survive.application.model import Application, Ref
+from cluster._survive.application.model import Application, Ref, Workload
 from cluster._survive.application.topology import Topology
 from cluster._survive.cuts.result import MAJORITY, MINORITY, Worker
 from cluster._survive.phrases import by_key, grouped, listed
@@ -89,6 +89,12 @@ def obstacle(kind: str, workers: Sequence[Worker]) -> str:
     if kind != "masters" and len(workers) < 2:
         return "the cluster has only one worker"
     return ""
+
+
+def jobs_of(application: Application) -> dict[Ref, Workload]:
+    """Returns the Jobs as workloads, so that their timing can be read like that of the others."""
+    jobs = {Ref.of(job): job["spec"] for job in application.objects("Job")}
+    return {ref: Workload(ref, spec, spec["template"]["spec"], {}, 1) for ref, spec in jobs.items()}
 
 
 def placement_in(application: Application, seen: Observation) -> dict[Ref, list[PodLife]]:

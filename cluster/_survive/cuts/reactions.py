@@ -12,8 +12,9 @@ from dataclasses import replace
 
 from cluster._survive.application.disks import disks_of
 from cluster._survive.application.model import Application, Ref
+from cluster._survive.application.pod_timing import stays_on_lost_node
 from cluster._survive.cuts.clock import Clock
-from cluster._survive.cuts.plan import Cut, placement_in
+from cluster._survive.cuts.plan import Cut, jobs_of, placement_in
 from cluster._survive.cuts.result import MINORITY, Availability, Fate, Reaction, Span, WayBack
 from cluster._survive.phrases import grouped
 from cluster._survive.trials.observation import Observation, PodLife
@@ -25,6 +26,7 @@ class Reactions:
     def __init__(self, application: Application, cut: Cut, seen: Observation, length: float) -> None:
         assert seen.partition is not None
         self._application = application
+        self._subjects = {**application.workloads, **jobs_of(application)}
         self._cut = cut
         self._seen = seen
         self._record = seen.partition
@@ -62,19 +64,25 @@ class Reactions:
         evicted = [pod for pod in behind if pod.deleted < self._record.healed]
         if not evicted:
             tainted = {state.node for state in self._in_cut if state.evicts}
-            return replace(fate, reaction="tolerates" if tainted.intersection(nodes) else "not-evicted")
+            reaction: Reaction = "tolerates" if tainted.intersection(nodes) else "not-evicted"
+            return replace(fate, reaction=reaction, is_cut_short=self._is_evicted_in_time(ref))
         return self._after_eviction(ref, fate, evicted)
 
+    def _is_evicted_in_time(self, ref: Ref) -> bool:
+        """Returns whether a cut that lasts long enough evicts its pods."""
+        return self._cut.kind != "masters" and ref.kind != "DaemonSet" and not stays_on_lost_node(self._subjects[ref])
+
     def _after_eviction(self, ref: Ref, fate: Fate, evicted: Sequence[PodLife]) -> Fate:
-        workload = self._application.workloads.get(ref)
-        clock = Clock.of(self._seen, self._length, [workload] if workload else [])
+        clock = Clock.of(self._seen, self._length, [self._subjects[ref]])
         first = min(pod.deleted for pod in evicted)
         new = [pod for pod in self._pods[ref] if self._seen.since < pod.born < self._record.healed]
         fate = replace(fate, evicted_after=clock.at(first), twice=self._twice(evicted, new, clock))
         waiting = [pod for pod in new if self._up_since(pod) >= self._record.healed]
         if new and not waiting:
             return replace(fate, reaction="replaced", replaced_after=clock.at(max(map(self._up_since, new))))
-        return replace(fate, reaction=self._obstacle(ref, waiting), event=self._last_warning(waiting))
+        reaction = self._obstacle(ref, waiting)
+        is_starting = bool(waiting) and reaction == "not-replaced"
+        return replace(fate, reaction=reaction, event=self._last_warning(waiting), is_cut_short=is_starting)
 
     def _up_since(self, pod: PodLife) -> float:
         return self._started(pod) if pod.owner.kind == "Job" else pod.ready_since

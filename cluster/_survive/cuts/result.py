@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Literal
 
 from cluster._survive.application.unread import Unread
+from cluster._survive.phrases import by_key
 
 MAJORITY, MINORITY = SIDES = ("majority", "minority")
 SCALING, ROLLOUT, AUTOSCALER = CHANGES = ("scaling", "rollout", "autoscaler")
@@ -71,7 +72,8 @@ class Fate:
     """What a cut did to one workload or Job. `nodes` has the node of each of its pods when the cut began.
 
     It `runs_once` if it has one replica or is a Job. In the time `twice`, a pod ran behind the cut beside its
-    replacement. `event` is the last warning about a replacement that did not start."""
+    replacement. `event` is the last warning about a replacement that did not start. It `is_cut_short` if the cut ended
+    before an eviction or a replacement that was still to come."""
 
     name: str
     nodes: tuple[str, ...]
@@ -82,6 +84,7 @@ class Fate:
     replaced_after: float | None = None
     twice: Span | None = None
     event: str = ""
+    is_cut_short: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,6 +154,12 @@ class Answer:
     notes: tuple[str, ...]
     unread: tuple[Unread, ...]
     folder: Path = Path()
+    idle_jobs: tuple[str, ...] = ()
+    """The Jobs and CronJobs that are not suspended, and had no pod when any cut began."""
+    untried_changes: Mapping[str, str] = field(default_factory=dict)
+    """Why a change was not tried, by its title, such as "the autoscaler of Deployment web"."""
+    replaceable: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """For each Service, those of its workloads whose evicted pods are replaced at once."""
 
     @property
     def made(self) -> list[CutResult]:
@@ -158,6 +167,39 @@ class Answer:
 
     def is_lost(self, service: str, got: Availability) -> bool:
         return got.outcome in ("down", "partly") or got.longest_silence >= self.limits[service]
+
+    def is_cut_short(self, cut: CutResult, service: str) -> bool:
+        """Returns whether a longer cut might have seen a lost Service recover."""
+        if cut.kind == "masters":
+            return False
+        if cut.nodes_lost_after is None and cut.serving_side.services[service].outcome == "partly":
+            return True
+        fates = (cut.workloads.get(title) for title in self.replaceable.get(service, ()))
+        return any(fate.is_cut_short for fate in fates if fate)
+
+    def _fates(self) -> list[list[Fate]]:
+        """Returns the fates of each workload. The cut `masters` takes no pod away, so it counts only if it is alone."""
+        cuts = [cut for cut in self.made if cut.kind != "masters"] or self.made
+        return list(by_key(pair for cut in cuts for pair in cut.workloads.items()).values())
+
+    @property
+    def has_parted_workers(self) -> bool:
+        return any(cut.kind != "masters" for cut in self.made)
+
+    @property
+    def has_met_pods(self) -> bool:
+        return any(fate.pods_behind for cut in self.made for fate in cut.workloads.values())
+
+    @property
+    def unmet(self) -> list[Fate]:
+        """The workloads and Jobs that had no pod behind any cut."""
+        return [fates[0] for fates in self._fates() if not any(fate.pods_behind for fate in fates)]
+
+    @property
+    def undecided(self) -> list[Fate]:
+        """The singletons and Jobs for which every cut that met them was too short to show whether they run twice."""
+        met = ([fate for fate in fates if fate.pods_behind] for fates in self._fates())
+        return [own[0] for own in met if own and all(fate.runs_once and fate.is_cut_short for fate in own)]
 
     def is_harmful(self, cut: CutResult) -> bool:
         if cut.doubled or cut.way_back is None or cut.way_back.seconds is None:
@@ -169,6 +211,8 @@ class Answer:
         if self.unanswered or any(part.standing == "new" for part in self.unread):
             return False
         if not self.cuts or len(self.made) < len(self.cuts):
+            return False
+        if not self.has_met_pods or self.unmet or self.undecided or self.idle_jobs:
             return False
         tried = (own for cut in self.cuts for side in cut.sides.values() for own in side.changes.values())
         return not any("unknown" in own.values() for own in tried)

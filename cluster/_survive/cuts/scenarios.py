@@ -13,12 +13,12 @@ from typing import Any
 from cluster._base.config import PROFILES, Timing
 from cluster._base.units import format_duration
 from cluster._survive.application.model import AUTOSCALER as AUTOSCALER_KIND
-from cluster._survive.application.model import Ref, Service, Workload
+from cluster._survive.application.model import Service, Workload
 from cluster._survive.application.options import STARTUP
 from cluster._survive.application.pod_timing import lost_node_toleration, start_delay, stays_on_lost_node, stop_delay
 from cluster._survive.application.setup import Setup
-from cluster._survive.application.statefulness import most_replicas
-from cluster._survive.cuts.plan import KINDS, Cut, Placement, Wishes
+from cluster._survive.cuts import autoscalers
+from cluster._survive.cuts.plan import KINDS, Cut, Placement, Wishes, jobs_of
 from cluster._survive.cuts.result import AUTOSCALER, MAJORITY, MINORITY, ROLLOUT, SCALING, SIDES
 from cluster._survive.trials.faults import FAULTS, Course, Entry, is_ready, rollout_restart, rolls_out
 from cluster._survive.trials.partition_record import PREFIX
@@ -53,7 +53,7 @@ class Writer:
         self._course = Course(setup, self._workloads, FAULTS["zone"], fast=self.fast)
         self._timing = self._course.timing
         self._start = self._course.start_time(self._workloads) if self._workloads else STARTUP
-        self._jobs = list(map(_as_workload, setup.application.objects("Job")))
+        self._jobs = list(jobs_of(setup.application).values())
 
     # ── the run that measures ────────────────────────────────────────────────────────────────────────────────
 
@@ -77,12 +77,20 @@ class Writer:
     def measuring(self, cut: Cut) -> Trial:
         clients = list(self._clients(cut))
         seconds = math.ceil(self._needed(cut, self._timing)) if self.fast else self.length(cut)
-        timeline = self._answering(clients)
+        timeline = [*self._first_pods(), *self._answering(clients)]
         if self._jobs:  # the steady state does not wait for their pods
             timeline.append(self._course.wait(STARTUP + max(map(start_delay, self._jobs))))
         timeline += [_partition(cut), {"wait": format_duration(seconds)}, "heal"]
         timeline += [*self._way_back(), *self._answering(clients)]
         return self._trial(cut, cut.name, "", clients, timeline)
+
+    def _first_pods(self) -> list[Entry]:
+        """Jobs and DaemonSets alone have a steady state before any node takes pods, so the cut would meet none."""
+        if any(each.ref.kind != "DaemonSet" for each in self._workloads):
+            return []
+        nodes = f"nodes ready >= {self._setup.stage.workers}"
+        settling = self._course.wait(self._timing.node_monitor_period + self._start)
+        return [self._course.until(nodes, 60.0), settling]
 
     def _clients(self, cut: Cut) -> Iterator[dict[str, Any]]:
         setup, course = self._setup, self._course
@@ -136,7 +144,9 @@ class Writer:
         scalable = [each for each in self._workloads if each.ref.kind in ("Deployment", "StatefulSet", "ReplicaSet")]
         if change == SCALING:
             return scalable
-        return [each for each in scalable if most_replicas(self._setup.application, each) > each.replicas]
+        return [
+            each for each in scalable if each.autoscaler and not autoscalers.obstacle(self._setup.application, each)
+        ]
 
     def changing(self, cut: Cut | None, change: str) -> Trial:
         """Returns the run of a scaling or a rollout. It is sent from behind the cut at once, and from the majority when
@@ -214,10 +224,6 @@ class Writer:
         return Trial(
             name, "cut", moment, (), document, objects=self._setup.stage.file, awaits_recovery=not is_decided_in_cut
         )
-
-
-def _as_workload(job: dict[str, Any]) -> Workload:
-    return Workload(Ref.of(job), job["spec"], job["spec"]["template"]["spec"], {}, 1)
 
 
 def _name(cut: Cut | None, change: str) -> str:

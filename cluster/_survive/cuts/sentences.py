@@ -26,6 +26,16 @@ _REACTIONS = {
     "waits-for-node": "No node fits the new pod of {}.",
     "not-replaced": "No working pod replaces that of {}.",
 }
+_SO_FAR = "for all {length} of a cut that ended before Kubernetes had finished reacting"
+_LOSSES = {
+    "for good": "{names} even after the cut heals",
+    "down": "{names} until the cut heals",
+    "down so far": "{names} " + _SO_FAR,
+    "partly": "a part of the requests to {names} until the cut heals",
+    "partly so far": "a part of the requests to {names} " + _SO_FAR,
+    "recovers": "{names} for up to {silence}",
+}
+"""The worst comes first."""
 
 
 def duration(seconds: float) -> str:
@@ -50,38 +60,59 @@ def summary(answer: Answer) -> list[str]:
     """Returns what the application gives up, in the worst of the cuts."""
     if not answer.made:
         return ["It is unknown what the application gives up in a partition, because no cut could be made."]
-    said = [*_given_up(answer), *_behind_the_cuts(answer), _doubles(answer), _worst_way_back(answer)]
+    if not answer.has_met_pods:
+        return ["It is unknown what the application gives up in a partition, because no pod lay behind a cut."]
+    said = [*_given_up(answer), *_behind_the_cuts(answer), *_doubles(answer), _worst_way_back(answer)]
     if not answer.is_complete:
         said.append("This answer is incomplete, as its last lines say.")
     return said
 
 
 def _given_up(answer: Answer) -> Iterator[str]:
-    served = [pair for cut in answer.made for pair in cut.serving_side.services.items()]
-    lost = [(name, got) for name, got in served if answer.is_lost(name, got)]
+    served = [(cut, name, got) for cut in answer.made for name, got in cut.serving_side.services.items()]
+    lost = [(cut, name, got) for cut, name, got in served if answer.is_lost(name, got)]
     if lost:
-        yield f"In a partition, the application gives up {', and '.join(_losses(lost))}."
-    elif served:
-        yield "In a partition, the application gives up no Service, except behind the cut."
+        yield f"In a partition, the application gives up {', and '.join(_losses(answer, lost))}."
     else:
-        yield "No Service was asked, so this answer is about the application's pods alone."
-    names = {name for name, _ in lost}
+        yield _nothing_lost(answer, is_served=bool(served))
+    names = {name for _, name, _ in lost}
     yield from _dependants(names, answer.needs)
-    yield from _degraded([(name, got) for name, got in served if got.outcome == "recovers" and name not in names])
+    yield from _degraded([(name, got) for _, name, got in served if got.outcome == "recovers" and name not in names])
+    if unmet := distinct(fate.name for fate in answer.unmet):
+        yield f"No pod of {listed(unmet)} was cut off from the other workers, so it is unknown what that would cost."
 
 
-def _losses(lost: Sequence[tuple[str, Availability]]) -> Iterator[str]:
+def _nothing_lost(answer: Answer, *, is_served: bool) -> str:
+    behind = [pair for cut in answer.made for pair in cut.sides[MINORITY].services.items()]
+    if not is_served:
+        if behind:
+            return "No Service was asked in the majority, because only the nodes behind the cut had its pods."
+        return "No Service was asked, so this answer is about the application's pods alone."
+    is_general = answer.has_parted_workers and not answer.unmet and not answer.unanswered
+    where = "In a partition" if is_general else "In the cuts that were made"
+    exception = ", except behind the cut" if any(answer.is_lost(name, got) for name, got in behind) else ""
+    return f"{where}, the application gives up no Service{exception}."
+
+
+def _losses(answer: Answer, lost: Sequence[tuple[CutResult, str, Availability]]) -> Iterator[str]:
     """Yields a clause for each kind of loss. A Service stands only in its worst one."""
-    for_good = distinct(name for name, got in lost if got.outcome == "down")
-    in_part = distinct(name for name, got in lost if got.outcome == "partly" and name not in for_good)
-    for_a_time = [(name, got) for name, got in lost if name not in (*for_good, *in_part)]
-    if for_good:
-        yield f"{listed(for_good)} until the cut heals"
-    if in_part:
-        yield f"a part of the requests to {listed(in_part)} until the cut heals"
-    if for_a_time:
-        longest = duration(max(got.longest_silence for _, got in for_a_time))
-        yield f"{listed(distinct(name for name, _ in for_a_time))} for up to {longest}"
+    kinds = by_key((_kind_of_loss(answer, *each), each) for each in lost)
+    said: set[str] = set()
+    for kind, clause in _LOSSES.items():
+        if alike := [(cut, name, got) for cut, name, got in kinds.get(kind, ()) if name not in said]:
+            names = distinct(name for _, name, _ in alike)
+            said.update(names)
+            length = duration(max(cut.seconds for cut, _, _ in alike))
+            silence = duration(max(got.longest_silence for _, _, got in alike))
+            yield clause.format(names=listed(names), length=length, silence=silence)
+
+
+def _kind_of_loss(answer: Answer, cut: CutResult, service: str, got: Availability) -> str:
+    if got.outcome == "recovers":
+        return got.outcome
+    if cut.way_back and cut.way_back.requests is None and not got.phases[-1].share:
+        return "for good"
+    return f"{got.outcome} so far" if answer.is_cut_short(cut, service) else got.outcome
 
 
 def _dependants(lost: set[str], needs: Mapping[str, Sequence[str]]) -> Iterator[str]:
@@ -131,16 +162,19 @@ def _is_frozen(side: Side) -> bool:
     return "refused" in outcomes and outcomes <= {"refused", "blind", "never"}
 
 
-def _doubles(answer: Answer) -> str:
-    if doubled := [fate for cut in answer.made for fate in cut.doubled]:
+def _doubles(answer: Answer) -> Iterator[str]:
+    doubled = [fate for cut in answer.made for fate in cut.doubled]
+    names = distinct(fate.name for fate in doubled)
+    if doubled:
         since = duration(min(fate.twice.since for fate in doubled if fate.twice))
-        names = distinct(fate.name for fate in doubled)
-        return f"After {since}, {_verb(names, 'runs', 'run')} twice: behind the cut, and as a replacement."
-    fates = [fate for cut in answer.made for fate in cut.workloads.values() if fate.runs_once]
-    evicted = {fate.name for fate in fates if fate.evicted_after is not None}
-    if others := distinct(fate.name for fate in fates if fate.name not in evicted):
-        return f"No singleton or Job ran twice, but no cut got as far as evicting {listed(others)}."
-    return "No singleton or Job runs twice."
+        yield f"After {since}, {_verb(names, 'runs', 'run')} twice: behind the cut, and as a replacement."
+    unseen = [*answer.undecided, *(fate for fate in answer.unmet if fate.runs_once)]
+    if unknown := distinct([*(fate.name for fate in unseen if not fate.twice), *answer.idle_jobs]):
+        yield f"It is unknown whether {listed(unknown)} would run twice."
+    elif not doubled and answer.has_parted_workers:
+        yield "No singleton or Job runs twice."
+    elif not doubled:
+        yield "No singleton or Job ran twice, but the only cut was one in which Kubernetes evicts nothing."
 
 
 def _worst_way_back(answer: Answer) -> str:
@@ -221,7 +255,7 @@ def _changes(side: Side, names: Mapping[str, str]) -> Iterator[str]:
         yield "Changes are accepted, but none finishes."
         return
     if outcomes == {"works"}:
-        yield "Every change works."
+        yield "Every change that was tried works."
         return
     for change in CHANGES:
         pairs = ((own[change], names.get(title, title)) for title, own in side.changes.items() if change in own)
@@ -244,6 +278,8 @@ def _reactions(cut: CutResult) -> Iterator[str]:
         yield f"It replaces those of {_names(replaced)}."
     for reaction, alike in fates.items():
         yield _REACTIONS[reaction].format(_names(alike))
+    if unfinished := [fate for fate in cut.workloads.values() if fate.is_cut_short]:
+        yield f"The cut ends before it has finished with {_names(unfinished)}."
 
 
 def _names(fates: Sequence[Fate]) -> str:
@@ -287,6 +323,8 @@ def _way_back(cut: CutResult) -> str:
         )
     if back.requests:
         return f"It takes {duration(back.seconds)}, and the last request fails after {duration(back.requests)}."
+    if not any(side.services for side in cut.sides.values()):
+        return f"It takes {duration(back.seconds)}."
     return f"It takes {duration(back.seconds)}, and no request fails."
 
 
@@ -299,12 +337,18 @@ def gaps(answer: Answer) -> Iterator[str]:
         yield f"Not read: {part.title}: {part.reason}."
     if answer.unanswered:
         yield f"Left out, because they did not work even without a cut: {listed(answer.unanswered)}."
+    if answer.idle_jobs:
+        yield f"Not at work when a cut began: {listed(answer.idle_jobs)}."
+    if undecided := answer.undecided:
+        yield f"No cut lasted until the pod of {_names(undecided)} was evicted and replaced. Raise --seconds."
+    for why, titles in by_key((why, title) for title, why in answer.untried_changes.items()).items():
+        yield f"Not tried, because {why}: {listed(titles)}."
     for kind, why in answer.untried.items():
         yield f"Not tried, because {why}: {KINDS[kind]}."
     for kind, cuts in by_key((cut.kind, cut) for cut in answer.made).items():
-        fates = [fate for cut in cuts for fate in cut.workloads.values()]
-        struck = {fate.name for fate in fates if fate.pods_behind}
-        if missed := distinct(fate.name for fate in fates if fate.name not in struck):
+        fates = [pair for cut in cuts for pair in cut.workloads.items()]
+        struck = {title for title, fate in fates if fate.pods_behind}
+        if missed := distinct(fate.name for title, fate in fates if title not in struck):
             yield f"No cut `{kind}` had a pod of {listed(missed)} behind it. Choose its worker with --victim."
 
 

@@ -13,7 +13,7 @@ from cluster._survive.application.topology import topology_of
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes.exploration import scenario_file
 from cluster._survive.causes.first_run import FirstRun, first_run
-from cluster._survive.cuts import changes, plan, staging
+from cluster._survive.cuts import autoscalers, changes, plan, staging
 from cluster._survive.cuts.availability import availability_of
 from cluster._survive.cuts.clock import Clock
 from cluster._survive.cuts.plan import Cut, Wishes
@@ -24,6 +24,7 @@ from cluster._survive.phrases import listed
 from cluster._survive.report.entrances import roles_of
 from cluster._survive.trials import grounds
 from cluster._survive.trials.executor import Executor, Step
+from cluster._survive.trials.faults import rolls_out
 from cluster._survive.trials.observation import Observation
 from cluster._survive.trials.scenarios import Trial
 
@@ -54,11 +55,13 @@ def study(application: Application, options: Options, wishes: Wishes, executor: 
         notes=(
             *assumed,
             *_assumptions(application, first),
-            *_idle_jobs(setup, results),
             *runs.problems(),
             *first.notes,
         ),
         unread=tuple(application.unread),
+        idle_jobs=_idle_jobs(setup.application, results),
+        untried_changes=dict(_untried_changes(setup)),
+        replaceable={services[ref].name: _replaceable(setup.application, ref) for ref in setup.questions},
     )
 
 
@@ -72,14 +75,33 @@ def _assumptions(application: Application, first: FirstRun) -> Iterator[str]:
     tried = {*setup.application.workloads, *first.reading.unstarted}
     if others := [application.title_of(ref) for ref in application.workloads if ref not in tried]:
         yield f"Left out, because they are variants of a DaemonSet for other nodes: {listed(others)}."
+    kept = (ref for ref, _ in application.templates() if ref.kind not in (*BATCH_KINDS, "Pod"))
+    if empty := [application.title_of(ref) for ref in kept if ref not in application.workloads]:
+        yield f"Left out, because they have no replicas: {listed(empty)}."
 
 
-def _idle_jobs(setup: Setup, results: Sequence[CutResult]) -> Iterator[str]:
-    application = setup.application
+def _idle_jobs(application: Application, results: Sequence[CutResult]) -> tuple[str, ...]:
+    if all(cut.problem for cut in results):
+        return ()
     followed = {title for cut in results for title in cut.workloads}
-    jobs = (application.title_of(ref) for ref, _ in application.templates() if ref.kind in BATCH_KINDS)
-    if idle := [title for title in jobs if title not in followed]:
-        yield f"Not at work when a cut began, so it is unknown whether they would run twice: {listed(idle)}."
+    jobs = (job for kind in BATCH_KINDS for job in application.objects(kind) if not job["spec"].get("suspend"))
+    titles = (application.title_of(Ref.of(job)) for job in jobs)
+    return tuple(title for title in titles if title not in followed)
+
+
+def _untried_changes(setup: Setup) -> Iterator[tuple[str, str]]:
+    application = setup.application
+    for ref, workload in application.workloads.items():
+        title = application.title_of(ref)
+        if workload.autoscaler and (why := autoscalers.obstacle(application, workload)):
+            yield f"the autoscaler of {title}", why
+        if ref.kind in ("Deployment", "StatefulSet", "DaemonSet") and not rolls_out(setup, workload):
+            yield f"a rollout of {title}", "OnDelete, a partition or a pause holds it back"
+
+
+def _replaceable(application: Application, service: Ref) -> tuple[str, ...]:
+    refs = application.services[service].workloads
+    return tuple(application.title_of(ref) for ref in refs if ref.kind not in ("StatefulSet", "Pod"))
 
 
 class _Runs:

@@ -197,6 +197,7 @@ def document_of(
     workloads = setup.application.workloads.values()
     limit = 40.0 + sum(sorted(_start_limit(setup, workload) for workload in workloads)[-2:])
     conditions = list(map(is_ready, workloads)) or ["all nodes are Ready"]  # Jobs alone keep no pod
+    conditions += _first_pods(setup)
     steady = {"conditions": conditions, "within": format_duration(limit), "after": "1s"}
     return {
         "capstan": 1,
@@ -212,6 +213,16 @@ def document_of(
         "settle": "0s",
         "checks": ["steady-state"],
     }
+
+
+def _first_pods(setup: Setup) -> list[str]:
+    """Returns conditions for DaemonSets alone, which are rolled out before any node is Ready. The clients of a local
+    Service are placed beside its pods, so those have to exist."""
+    application = setup.application
+    if setup.is_running or len(daemon_sets(application)) < len(application.workloads):
+        return []
+    refs = sorted({ref for each in application.services.values() if each.is_local for ref in each.workloads})
+    return [f"daemonset {ref.namespace}/{ref.name} ready >= 1" for ref in refs]
 
 
 def _cluster(setup: Setup, *, fast: bool) -> dict[str, Any]:

@@ -10,7 +10,7 @@ import yaml
 from cluster._entrances.cli.main import main
 from cluster._survive.application.model import Ref
 from cluster._survive.application.options import Options
-from cluster._survive.cuts import page, plan, sentences, staging
+from cluster._survive.cuts import autoscalers, page, plan, sentences, staging
 from cluster._survive.cuts.availability import availability_of
 from cluster._survive.cuts.clock import Clock
 from cluster._survive.cuts.result import Answer, Availability, CutResult, Fate, Phase, Side, Span, WayBack, Worker
@@ -91,7 +91,7 @@ def test_a_job_with_the_labels_of_a_server_is_kept_at_work_but_is_no_endpoint():
 def answer_with(got=None, fate=None, back=5.0, **fields):
     got = got or Availability("answers", 1, 1, 0, 0, (Phase(0, 100, 1),))
     sides = {name: Side((name,), (), {"web": got}) for name in ("majority", "minority")}
-    workloads = {"Deployment web": fate or Fate("web", ("worker-0",), 0, False)}
+    workloads = {"Deployment web": fate or Fate("web", ("worker-0",), 1, False)}
     cut = CutResult(
         "cut", "worker", "<b>", 100, {"cut": "cut.yaml"}, "", sides, 50, workloads, WayBack(back, 1, back, 0)
     )
@@ -110,8 +110,64 @@ def test_the_status_is_0_only_if_all_was_seen_and_nothing_was_lost():
     assert answer_with(cuts=()).status == 2
 
 
+SHORT = Fate("web", ("worker-0",), 1, True, "not-evicted", is_cut_short=True)
+DOWN = Availability("down", 0, 0, None, 100, (Phase(0, 100, 0), Phase(100, 110, 1)))
+
+
+@pytest.mark.parametrize(
+    ("answer", "said"),
+    [
+        (answer_with(fate=Fate("web", ("worker-1",), 0, True)), "because no pod lay behind a cut."),
+        (answer_with(idle_jobs=("Job sums",)), "It is unknown whether Job sums would run twice."),
+        (answer_with(fate=SHORT), "It is unknown whether web would run twice."),
+    ],
+)
+def test_what_was_not_seen_is_no_all_clear(answer, said):
+    summary = " ".join(sentences.summary(answer))
+    assert answer.status == 2
+    assert said in summary
+    assert "No singleton or Job" not in summary
+
+
+def test_the_first_line_names_only_a_loss_that_was_seen():
+    assert sentences.summary(answer_with())[0] == "In a partition, the application gives up no Service."
+    replaced = answer_with(DOWN, SHORT, replaceable={"web": ("Deployment web",)})
+    assert "web for all 100 s of a cut that ended before" in sentences.summary(replaced)[0]
+    assert "web until the cut heals" in sentences.summary(answer_with(DOWN, SHORT))[0]
+
+
+def metric(name="cpu", **target):
+    target = target or {"type": "AverageValue", "averageValue": "1"}
+    return {"type": "Resource", "resource": {"name": name, "target": target}}
+
+
+@pytest.mark.parametrize(
+    ("resources", "spec", "said"),
+    [
+        ({}, {}, "requests no CPU"),
+        ({}, {"metrics": [metric(type="Utilization", averageUtilization=50)]}, "requests no CPU"),
+        ({}, {"metrics": [metric("memory")]}, "other metrics"),
+        ({"requests": {"cpu": "1"}}, {"maxReplicas": 2}, "no further pod"),
+        ({"limits": {"cpu": "1"}}, {}, ""),
+        ({}, {"metrics": [metric("memory"), metric()]}, ""),
+    ],
+)
+def test_an_autoscaler_is_tried_only_if_the_stand_in_can_speak_for_it(resources, spec, said):
+    web = apps.deployment(container={"resources": resources})
+    application = apps.application(web, apps.autoscaler(minReplicas=2, **spec))
+    why = autoscalers.obstacle(application, *application.workloads.values())
+    assert said in why
+    assert bool(why) == bool(said)
+
+
+def test_jobs_of_one_name_in_two_namespaces_have_two_titles():
+    jobs = [apps.job() | {"metadata": {"name": "sums", "namespace": name}} for name in "ab"]
+    application = apps.application(*jobs)
+    assert [application.title_of(ref) for ref in plan.jobs_of(application)] == ["Job sums.a", "Job sums.b"]
+
+
 def test_the_page_escapes_names_and_says_which_workload_no_cut_has_met():
-    text = page.render(answer_with())
+    text = page.render(answer_with(fate=Fate("web", ("worker-1",), 0, False)))
     assert "&lt;b&gt;, is cut off" in text
     assert "had a pod of web behind it" in text
 
@@ -151,7 +207,7 @@ def test_a_zone_leaves_each_kind_of_workload_to_its_own_fate(tmp_path):
     nightly["spec"]["jobTemplate"] = {"spec": apps.job(app="nightly")["spec"]}
     answer = cut(
         tmp_path,
-        *(apps.deployment(container=apps.CAREFUL), apps.service(), apps.autoscaler(minReplicas=2)),
+        *(apps.deployment(container=apps.CAREFUL), apps.service(), apps.autoscaler(minReplicas=2, metrics=[metric()])),
         apps.obj("networking.k8s.io/v1", "NetworkPolicy", "deny", spec={"podSelector": {}}),
         *(apps.deployment("mailer", 1), apps.deployment("db", 1, kind="StatefulSet"), apps.service("db"), nightly),
         *(apps.deployment("files", 1, container=apps.MOUNTING, pod=apps.WITH_CLAIM), apps.claim()),
@@ -174,6 +230,25 @@ def test_a_zone_leaves_each_kind_of_workload_to_its_own_fate(tmp_path):
     assert majority["StatefulSet db"] == {"scaling": "stalls", "rollout": "stalls"}
     assert answer.status == 1
     assert sentences.summary(answer)[0] == "In a partition, the application gives up db until the cut heals."
+
+
+@pytest.mark.slow
+def test_a_job_alone_is_at_work_behind_the_cut(tmp_path):
+    job = apps.job()
+    job["spec"]["template"]["spec"] |= hasty()
+    answer = study(apps.application(job), Options(nodes=2), plan.Wishes(("worker",)), apps.SimulatedBench(tmp_path))
+    assert [fate.name for made in answer.cuts for fate in made.doubled] == ["migrate"]
+    assert answer.status == 1
+
+
+@pytest.mark.slow
+def test_a_daemon_set_alone_behind_a_local_service_answers_on_both_sides(tmp_path):
+    service = apps.service("agent")
+    service["spec"]["internalTrafficPolicy"] = "Local"
+    application = apps.application(apps.agent(container=apps.CAREFUL), service)
+    answer = study(application, Options(nodes=2), plan.Wishes(("worker",), seconds=20), apps.SimulatedBench(tmp_path))
+    assert [side.services["agent"].outcome for side in answer.cuts[0].sides.values()] == ["answers"] * 2
+    assert answer.status == 0
 
 
 @pytest.mark.slow
