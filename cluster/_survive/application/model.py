@@ -129,8 +129,7 @@ class Application:
         found = [self._workload(obj) for kind in WORKLOAD_KINDS for obj in self.objects(kind)]
         self.workloads = {each.ref: replace(each, pods=self._selector(each)) for each in found if each.replicas}
         self._has_namespaces = len({workload.ref.namespace for workload in found}) > 1
-        jobs = by_key((ref.name, ref.namespace) for ref in self._labels if ref.kind in BATCH_KINDS)
-        self._ambiguous_jobs = {name for name, namespaces in jobs.items() if len(set(namespaces)) > 1}
+        self._ambiguous_jobs = _ambiguous_jobs(self._labels)
         self.services = {Ref.of(obj): self._service(obj) for obj in self.objects("Service")}
         self._services = by_key((ref, each.ref) for each in self.services.values() for ref in each.workloads)
         self._budgets = by_key((ref, each) for each in self.objects(BUDGET) for ref in self.behind(Ref.of(each)))
@@ -277,6 +276,12 @@ def template_of(obj: Object) -> Object:
 
 def selects(selector: Object | None, workload: Workload) -> bool:
     return from_label_selector(selector).matches(workload.labels)
+
+
+def _ambiguous_jobs(refs: Iterable[Ref]) -> set[str]:
+    """Returns the names that Jobs or CronJobs have in several namespaces."""
+    jobs = by_key((ref.name, ref.namespace) for ref in refs if ref.kind in BATCH_KINDS)
+    return {name for name, namespaces in jobs.items() if len(set(namespaces)) > 1}
 
 
 def _replicas(obj: Object) -> int:
