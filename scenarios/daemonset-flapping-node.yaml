@@ -5,11 +5,12 @@ teaches: |
   Pods of a DaemonSet tolerate a node that is not ready or unreachable, so they are not evicted when it flaps: there is no
   other place for them. The pod shows Running all the while, although the node is silent (Kubernetes issue 55713 and
   others). There is one pod per node, never two, however often the node comes back; a controller that counted only what it
-  can reach would make another one.
+  can reach would make another one. Other pods tolerate a lost node for only one second here, so each cut would evict them.
 cluster:
   masters: 3
   workers: 3
   dns: false
+  timers: {default-toleration-seconds: 1s}
   objects: [daemonset-log-agent.yaml]
 steadyState:
   conditions:
