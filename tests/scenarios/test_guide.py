@@ -1,9 +1,11 @@
 """The guide to scenarios shows what its scenario really prints."""
 
+import json
 import re
 from pathlib import Path
 
 import pytest
+import yaml
 
 from cluster._entrances.cli.main import main
 
@@ -26,7 +28,7 @@ def test_the_scenario_prints_what_the_guide_shows(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     """In the guide, `...` stands for any text."""
-    (scenario,) = blocks("yaml")
+    scenario, _ = blocks("yaml")
     command, _, shown = blocks("console")[number].partition("\n")
     words = command.split()[2:]
     monkeypatch.chdir(tmp_path)
@@ -34,3 +36,14 @@ def test_the_scenario_prints_what_the_guide_shows(
     assert main(words) == status
     printed = capsys.readouterr().out
     assert re.fullmatch(".*".join(map(re.escape, shown.split("..."))), printed, re.DOTALL), printed
+
+
+def test_the_partition_of_the_guide_is_judged_on_each_side(tmp_path, monkeypatch, capsys):
+    scenario, change = map(yaml.safe_load, blocks("yaml"))
+    scenario["timeline"][1] = yaml.safe_load(re.search(r"Replace the fault by `(.*?)`", GUIDE)[1])
+    monkeypatch.chdir(tmp_path)
+    Path("cut.yaml").write_text(yaml.safe_dump(scenario | change))
+    status = main(["run", "cut.yaml", "--world", "sim", "--no-report", "-o", "json"])
+    verdict = json.loads(capsys.readouterr().out)
+    assert status == 0, verdict["reason"]
+    assert verdict["places"]["where"] == ["The clients were on every side."]
