@@ -12,7 +12,9 @@ from cluster._experiments.scenario.model import Scenario, Step, Target
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._experiments.scenario.target_semantics import ignored_fields
 from cluster._experiments.scenario.yaml_source import suggest
+from cluster._kubernetes.api import own_metadata
 from cluster._kubernetes.api.kubelet_settings import idle_settings
+from cluster._kubernetes.api.meta import Object, dict_or_empty
 
 WORKER_ROLES = ("workers", "zone", "label", "node-of", "zone-of", "nodes-of")
 _RESOURCES = ("cpu", "memory", "ephemeral-storage", "pods")
@@ -62,6 +64,19 @@ def fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
         yield scenario.place, f"the kubelet's {path} has no effect, because {reason}"
     for step in walk_steps(scenario.timeline):
         yield from ((step.place, f"{text}; {remedy}") for text, remedy in ignored_fields(step))
+    for place, obj in _objects(scenario):
+        kind = str(obj.get("kind"))
+        title = f"{kind} {dict_or_empty(obj.get('metadata')).get('name')}"
+        yield from ((place, f"{title}: {text}") for text in own_metadata.ignored_in(kind, obj))
+
+
+def _objects(scenario: Scenario) -> Iterator[tuple[str, Object]]:
+    """Yields the objects that the cluster starts with and those that a step applies, each with its place."""
+    yield from ((scenario.place, dict(obj)) for obj in scenario.shape.objects)
+    for step in walk_steps(scenario.timeline):
+        if step.action == "apply":
+            given = step.args["object"]
+            yield from ((step.place, dict(obj)) for obj in ([given] if isinstance(given, Mapping) else given))
 
 
 def _unknown_services(scenario: Scenario) -> Iterator[tuple[str, str]]:
@@ -82,12 +97,7 @@ def _unknown_services(scenario: Scenario) -> Iterator[tuple[str, str]]:
 
 
 def _service_names(scenario: Scenario, namespace: str) -> list[str]:
-    objects = list(scenario.shape.objects)
-    for step in walk_steps(scenario.timeline):
-        if step.action == "apply":
-            given = step.args["object"]
-            objects += [given] if isinstance(given, Mapping) else given
-    services = [obj["metadata"] for obj in objects if obj.get("kind") == "Service"]
+    services = [obj["metadata"] for _, obj in _objects(scenario) if obj.get("kind") == "Service"]
     return sorted({meta["name"] for meta in services if (meta.get("namespace") or "default") == namespace})
 
 

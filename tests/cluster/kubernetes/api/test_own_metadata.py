@@ -6,6 +6,7 @@ import pytest
 
 from cluster._kubernetes.api.own_metadata import SCHEDULERS
 from cluster._kubernetes.api.warnings import warnings_about
+from cluster._library.experiments import runs
 from cluster._library.objects import manifests
 
 
@@ -50,3 +51,16 @@ def test_a_template_counts_as_a_pod():
     template = thing("Pod", "annotations", "capstan.dev/simulated-load", "cpu")
     [warning] = warnings_about("Deployment", {"metadata": {"name": "a"}, "spec": {"template": template}})
     assert warning.startswith("spec.template.metadata.annotations[capstan.dev/simulated-load]: ")
+
+
+def test_a_scenario_warns_of_its_own_objects_and_of_those_that_it_applies(tmp_path, capsys):
+    service = {"apiVersion": "v1", "kind": "Service", "spec": {"ports": [{"port": 80}]}}
+    first, later = (
+        service | {"metadata": {"name": name, "annotations": {"capstan.dev/schedular": "rr"}}} for name in "ab"
+    )
+    scenario = {"capstan": 1, "cluster": {"objects": [first]}, "timeline": [{"apply": {"object": later}}]}
+    (tmp_path / "s.yaml").write_text(json.dumps(scenario | {"checks": ["daemonset-coverage"]}))
+    runs.warn_of_ignored_fields(runs.load_scenario(str(tmp_path / "s.yaml"))[0])
+    warnings = capsys.readouterr().err
+    for name in "ab":
+        assert f"Service {name}: metadata.annotations[capstan.dev/schedular]: it is ignored" in warnings
