@@ -213,6 +213,15 @@ def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application])
         yield gap("pods-unasked")
 
 
+def unjudged_store_clients(run: Run) -> Iterator[Gap]:
+    """Yields a gap for the clients of the store or the API, in a run whose checks ask only whether the faults hit."""
+    if any(event.role == "await" for event in run.moments):
+        return
+    names = {workload_of(o) for o in run.operations if not o.asks_service and not _is_own(run, o.workload)}
+    if names - {""}:
+        yield gap("answers-unjudged", workloads=", ".join(sorted(names - {""})))
+
+
 def _names_pods(fault: InjectedFault) -> bool:
     return any(kind == "Pod" for kind, _ in fault.objects) or any(name.startswith(POD) for name in fault.targets)
 

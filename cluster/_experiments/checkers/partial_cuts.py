@@ -23,14 +23,23 @@ def gaps(run: Run, checks: Sequence[Check]) -> Iterator[Gap]:
     judging = [check for check in checks if not check.of_experiment]
     if not faults or not judging or not all(fault.did("cut") for fault in faults) or _shows_a_purpose(run):
         return
-    first = faults[0]
-    if all(check.needs.requests for check in judging):
-        if run.meta.asks_pods and all(_isolates_kubelets(run, fault) for fault in faults):
-            nodes = some_names(sorted(machine_of(run, name) for name in struck_targets(first)))
-            yield gap("only-kubelet-cut", nodes=nodes)
-    elif all(check.about == "store" and not check.needs.requests for check in judging):
-        if not run.meta.asks_pods and all(_bridging_members(run, fault) for fault in faults):
-            yield gap("cut-bridged", members=some_names(_bridging_members(run, first)))
+    if run.meta.asks_pods:
+        yield from _of_kubelets(run, faults, judging)
+    else:
+        yield from _of_members(run, faults, judging)
+
+
+def _of_kubelets(run: Run, cuts: Sequence[InjectedFault], checks: Sequence[Check]) -> Iterator[Gap]:
+    if all(check.needs.requests for check in checks) and all(_isolates_kubelets(run, cut) for cut in cuts):
+        nodes = sorted(machine_of(run, name) for name in struck_targets(cuts[0]))
+        yield gap("only-kubelet-cut", nodes=some_names(nodes))
+
+
+def _of_members(run: Run, cuts: Sequence[InjectedFault], checks: Sequence[Check]) -> Iterator[Gap]:
+    if any(check.about != "store" or check.needs.requests for check in checks):
+        return
+    if all(_bridging_members(run, cut) for cut in cuts):
+        yield gap("cut-bridged", members=some_names(_bridging_members(run, cuts[0])))
 
 
 def _shows_a_purpose(run: Run) -> bool:

@@ -250,11 +250,18 @@ def _gaps(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Gap]:
     checks = [check_named(r.finding.check) for r in results]
     yield from unjudged_data(grounds.run, applications, checks)
     if all(result.finding.outcome == "ok" for result in results):
-        yield from partial_cuts.gaps(grounds.run, checks)
+        yield from _gaps_of_purpose(grounds.run, checks)
     if failing := grounds.with_uncounted_failures([name for each in applications for name in each.workloads]):
         yield gap("failures-uncounted", workloads=", ".join(failing))
     for result in results:
         yield from result.finding.gaps
+
+
+def _gaps_of_purpose(run: Run, checks: Sequence[Check]) -> Iterator[Gap]:
+    """Yields the gaps where the faults, the workloads and the checks do not fit each other."""
+    yield from partial_cuts.gaps(run, checks)
+    if checks and all(check.judges_hits for check in checks):
+        yield from fairness.unjudged_store_clients(run)
 
 
 def _risk(grounds: Grounds, results: Sequence[CheckResult]) -> Risk | None:

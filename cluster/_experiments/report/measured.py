@@ -37,13 +37,14 @@ def measured(run: Run) -> list[str]:
     silence = longest_silence(run, everything)
     is_local = silence.seconds >= _NOTICEABLE and len(by_group(everything)) > 1
     whose = f", for {silence.group}" if is_local and silence.group else ""
-    waited = f"The longest time without any answer was {duration(silence.seconds)}{whose}."
+    longest = f"The longest time without any answer was {duration(silence.seconds)}"
+    waited = f"{longest}{whose}."
     both = f"{answers}{_worst_part(requests)}. {waited}"
     slowest = max(
         (request.latency for request in requests if request.outcome == "ok" or request.error == HELD_BACK), default=0.0
     )
     slow = f" The slowest answer took {duration(slowest)}." if slowest > silence.seconds + _NOTICEABLE else ""
-    return [both + slow, both, waited]
+    return [both + slow, both, waited, f"{longest}."]
 
 
 def share_answered(requests: Sequence[Request]) -> float:

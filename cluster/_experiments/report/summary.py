@@ -68,9 +68,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     checks = _checks(results, colour)
     rest = [*_faults(run), *(f"  {text}" for text in dict.fromkeys(shortfalls(run)))]
     rest += [f"  {sentence}" for sentence in verdict.places.sentences] if verdict.places else []
-    if verdict.about == "store" and (leader := spared_leader(run)):
-        rest.append(f"  {leader}")
-    rest += [*_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
+    rest += [*_leader(run, verdict), *_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict, with_mistakes=False)
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
@@ -141,6 +139,11 @@ def _faults(run: Run) -> list[str]:
         until = "the end" if band.open else f"{band.until:.1f} s"
         lines.append(f"  {band.since:.1f} s to {until}  {band.strike.name or band.strike.action}: {band.sentence}")
     return ["faults:", *lines] if lines else []
+
+
+def _leader(run: Run, verdict: Verdict) -> list[str]:
+    sentence = spared_leader(run) if verdict.about == "store" else ""
+    return [f"  {sentence}"] if sentence else []
 
 
 def _members(run: Run) -> list[str]:

@@ -69,6 +69,11 @@ def test_a_share_of_two_requests_is_a_gap():
     assert "few-requests" in gap_keys(evaluate(outage(until=12), [check]))
 
 
+def test_clients_of_the_store_without_a_check_of_their_own_are_a_gap():
+    case = run(operations=[write(1, 6, 6.1, workload="register")], strikes=[cut(5, 10)])
+    assert gap_keys(evaluate(case, [ManualCheckRequest("faults-hit")])) == ("answers-unjudged",)
+
+
 # ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
