@@ -86,9 +86,10 @@ class DaemonStudy:
         application, tried = self.whole.application, {fault for fault, _ in self._outcomes}
         spared = by_key((why, aim) for aim, why in self._obstacles.items() if why and aim[0] in tried)
         for why, aims in spared.items():
-            faults = listed(distinct(fault for fault, _ in aims))
+            faults = distinct(fault for fault, _ in aims)
+            subject = f"fault {faults[0]} was" if len(faults) == 1 else f"faults {listed(faults)} were"
             titles = listed(distinct(application.title_of(ref) for _, ref in aims))
-            yield f"The fault {faults} was not tried on {titles}, because {why}."
+            yield f"The {subject} not tried on {titles}, because {why}."
         if self.whole.is_running:
             return
         choosy = [application.title_of(each.ref) for each in self._daemons if daemons.chooses_nodes(each)]

@@ -56,6 +56,8 @@ def workloads_of(first: FirstRun, daemons: Collection[Ref] = (), *, has_rows: bo
             why = "no fault that was tried is for it" if daemons and not has_rows else ""
         elif ref in first.reading.unstarted:
             why = "it did not start"
+        elif ref.kind == "DaemonSet" and ref in application.workloads:
+            why = "no fault that was tried is for it"  # it needs no Service to be judged
         elif ref in application.workloads:
             why = "no Service that was asked leads to it"
         elif ref.kind in (*BATCH_KINDS, "Pod"):

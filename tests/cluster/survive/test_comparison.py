@@ -16,6 +16,7 @@ from cluster._survive.report.gate import gate_for
 from cluster._survive.report.provenance import Provenance
 from cluster._survive.report.safeguards import SAFEGUARDS, SHORTCOMINGS
 from cluster._survive.report.sentences import report_of
+from cluster._survive.report.sentences.gate import warnings
 from cluster._survive.sources.reading import Sources
 from cluster._survive.trials.harm import Harm
 from tests.cluster.survive.applications import application, deployment, obj, service
@@ -139,3 +140,12 @@ def test_every_option_is_recorded_and_no_secret():
     assert first == recorded("other-words") != recorded("open-sesame", replicas=1)
     sections = {"survive", "cluster", "services", "workloads", "accepted"}
     assert settings.schema()["properties"].keys() - first.options.keys() == sections
+
+
+def test_a_run_with_only_faults_of_daemon_sets_is_not_said_to_have_chosen_none():
+    before = answer(made=Provenance(options={"faults": "kill,hang", "faults of DaemonSets": "reboot"}))
+    now = answer(before=before, made=Provenance(options={"faults": "", "faults of DaemonSets": "reboot,full-node"}))
+    assert list(warnings(now.gate)) == [
+        "The option faults chose kill and hang only in the baseline.",
+        "The option faults chose full-node only in this run.",
+    ]

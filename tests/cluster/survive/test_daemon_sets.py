@@ -454,3 +454,11 @@ def test_an_application_with_nothing_to_judge_is_unknown_and_not_refused(alone, 
     assert (survival.status, survival.runs, survival.workloads_tried) == (2, 1, 0)
     assert "neither a Service to ask nor a DaemonSet" in report_of(survival).verdict
     assert "nodeTable" not in data_of(survival)
+
+
+@pytest.mark.slow
+def test_a_daemon_set_that_starts_no_rollout_is_not_said_to_need_a_service(tmp_path):
+    objects = agent(container=SMALL), agent("held", SMALL, updateStrategy={"type": "OnDelete"})
+    survival = survive(application(*objects), tmp_path, "rollout", "broken-rollout", nodes=2)
+    assert survival.workloads["DaemonSet held"] == "no fault that was tried is for it"
+    assert "The faults rollout and broken-rollout were not tried on DaemonSet held" in " ".join(survival.notes)

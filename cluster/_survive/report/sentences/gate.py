@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from cluster._experiments.checkers.numbers import counted
 from cluster._survive.phrases import distinct, listed
 from cluster._survive.report.harm_text import duration, harm_text
-from cluster._survive.report.provenance import Mismatch
+from cluster._survive.report.provenance import NODE_FAULTS, Mismatch
 from cluster._survive.report.ranking import items_of
 from cluster._survive.report.result import Change, Gate, Standing, Survival
 from cluster._survive.trials.daemon_faults import ALL_FAULTS
@@ -98,12 +98,22 @@ def improvements(gate: Gate) -> Iterator[str]:
     yield from (f"No longer so: {sentence}" for sentence in gate.mended)
 
 
+def _other_faults(before: str, now: str) -> Iterator[str]:
+    """An answer stores the faults that were chosen, which are all of them if the option was not set."""
+    for run, own, others in (("the baseline", before, now), ("this run", now, before)):
+        if only := [fault for fault in own.split(",") if fault and fault not in others.split(",")]:
+            yield f"The option faults chose {listed(only)} only in {run}."
+
+
 def warnings(gate: Gate) -> Iterator[str]:
     for change, safeguards in gate.costs:
         mend = listed(safeguards) if safeguards else f"a {change.before.blocks} that ends"
         yield f"{_change_text(change)} That is the cost of {mend}."
     for name, before, now in gate.mismatch.options:
-        yield f"The option {name} was {before or 'not set'} in the baseline, and is {now or 'not set'} now."
+        if name in ("faults", NODE_FAULTS):
+            yield from _other_faults(before, now)
+        else:
+            yield f"The option {name} was {before or 'not set'} in the baseline, and is {now or 'not set'} now."
     if version := gate.mismatch.version:
         yield f"The baseline is from {version.before or 'an earlier version'}, and this is Capstan {version.now}."
     if gate.unasked:
