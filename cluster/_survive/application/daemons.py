@@ -37,7 +37,7 @@ def daemon_sets(application: Application) -> list[Workload]:
 
 
 def main_container(daemon: Workload) -> Object:
-    """Returns the container whose image an upgrade changes: the one that kubectl is told to take, or else the first
+    """Returns the container whose image an upgrade changes: the default container of kubectl, or else the first
     that is no usual sidecar."""
     stated = annotations_of(daemon.spec["template"]).get(_DEFAULT_CONTAINER)
     for container in daemon.containers:

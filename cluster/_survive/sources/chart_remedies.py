@@ -1,6 +1,6 @@
 """Searches, for a chart that does not render, a command with which it does.
 
-A chart that only rejects a namespace which nobody has named gets another one, and is read.
+A chart that only rejects a namespace which the user has not named gets another one, and is read.
 The repository's own files of values are tried, and what helm still misses gets a placeholder. The result is only
 suggested, because an answer about guessed values would not be about the user's application.
 """

@@ -44,7 +44,7 @@ class Helm:
     capabilities: Capabilities = field(default_factory=Capabilities)
     skips_schema: bool = False
     is_namespace_open: bool = False
-    """Whether nobody has named the namespace, so that a chart which rejects it may get another."""
+    """Whether the user has named no namespace, so that a chart which rejects this one may get another."""
 
     def read(self, chart: Path) -> Reading:
         """Raises UsageError if the chart does not render."""

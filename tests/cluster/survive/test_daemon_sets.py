@@ -186,7 +186,7 @@ def test_no_probe_is_guessed():
     assert mend(watched, service("agent")) == {"minReadySeconds": 30}
 
 
-def test_workloads_with_the_same_labels_are_told_apart_by_their_owners():
+def test_workloads_with_the_same_labels_are_selected_by_their_owners():
     labels = {"app": "x"}
     app = application(agent("a", labels=labels), agent("b", labels=labels), deployment("c", labels=labels))
 

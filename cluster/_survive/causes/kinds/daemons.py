@@ -250,10 +250,10 @@ class NoProbe(DaemonKind):
 
     def account(self, it: Subject) -> Account:
         container = daemons.main_container(it.workload)
-        who = (
+        holder = (
             it.title if len(it.workload.lasting_containers) == 1 else f"The container {container['name']} of {it.title}"
         )
-        sentence = f"{who} has no readiness probe, so a broken version counts as ready and its rollout goes on."
+        sentence = f"{holder} has no readiness probe, so a broken version counts as ready and its rollout goes on."
         return Account(sentence, it.ref, it.path("readinessProbe", container), (grounds.BROKEN,))
 
     def mend(self, it: Subject) -> Mend:
