@@ -5,7 +5,7 @@ Some hosts skip the routine among them while all of them run and no rule concern
 
 Several masters also skip some routine during a partition, once they have *settled*: all of them run, they fall into
 sides that reach nothing of each other, and those have not changed for `RECOVERY` seconds. Say that the leading
-one of three is cut off at 0 s. A standby takes its Lease at 19 s and renews it until 30 s. From then on nobody renews
+one of three is cut off at 0 s. A standby takes its Lease at 19 s and renews it until 30 s. Then no master renews
 or reads that Lease, and the lone master does not retry its watches. The healing lets all go on in their old phases.
 """
 
@@ -183,7 +183,7 @@ class _SkippingTimer(RoutineTimer):
 
 
 class _LeaseTimer(_SkippingTimer):
-    """Skips from the first renewal after the masters have settled, so no standby pauses while nobody leads."""
+    """Skips from the first renewal after the masters have settled, so no standby pauses without a leader."""
 
     _settles_at = inf
 
