@@ -27,7 +27,7 @@ NEED_AN_INSTALLATION = {
     ("store", "restore"): (),
     ("store", "recover"): (),
     ("store", "backup"): ("--from-disk",),
-    ("cap",): ("--engines", "--world", "--seed", "--seeds", "--distance", "--out"),
+    ("cap",): ("--engines", "--world", "--seed", "--seeds", "--distance", "--out", "-f", "--filename"),
 }
 """These start clusters of their own, or need the files of one that is down. A row with options is only about those."""
 MOST_LETTERS = 2000
@@ -55,7 +55,7 @@ def words_of(line: str) -> list[str]:
 
 
 def _refuse_what_needs_an_installation(words: list[str]) -> None:
-    given = {word.partition("=")[0] for word in words}
+    given = {word.partition("=")[0] if word.startswith("--") else word[:2] for word in words}
     for command, options in NEED_AN_INSTALLATION.items():
         if tuple(words[: len(command)]) != command:
             continue

@@ -79,14 +79,16 @@ def test_a_command_that_is_typed_during_a_start_is_answered_after_it(tab):
 
 
 def test_the_readme_can_be_typed(tab):
-    first, *steps, _down, _survive = steps_of("README.md")
+    first, *steps, _down, cap, _, survive = steps_of("README.md")
     assert "is up" in tab.type(first.command)
     tab.type("time stop")
     for step in steps:
         if waited := step.command.partition("# after ")[2]:
             tab.type(f"time step {waited.split()[0]}s")
         assert missing_lines(step, tab.type(step.command)) == [], step.command
-    assert "a browser cannot run 'survive'" in tab.type(_survive.command, status=2)
+    assert "a browser cannot run `cap -f`" in tab.type(cap.command, status=2)
+    assert "a browser cannot run `cap -f`" in tab.type("cap -fk8s", status=2)
+    assert "a browser cannot run 'survive'" in tab.type(survive.command, status=2)
 
 
 def test_a_watch_is_interrupted_and_a_mistake_leaves_the_cluster_as_it_is(tab):
