@@ -191,7 +191,7 @@ def test_masters_settle_only_on_sides_that_reach_nothing_of_each_other(rules, le
             await world.fault(rule)
         renewals.note_success()
         await asyncio.sleep(40)
-        assert not reads.is_skipping()  # nobody has renewed since they settled
+        assert not reads.is_skipping()  # no leader has renewed since they settled
         renewals.note_success()
         assert renewals.is_skipping() == reads.is_skipping() == leader_skips
         assert [name for name, timer in retries.items() if timer.is_skipping()] == minority

@@ -1,4 +1,4 @@
-"""`cap -f`: the options that are only for the user's own application, and the command's output for it."""
+"""Declares the options that only `cap -f` has, and prints its answer."""
 
 from __future__ import annotations
 

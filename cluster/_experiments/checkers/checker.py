@@ -89,7 +89,7 @@ class Finding:
     chances: int | None = None
     """The operations by which it could have failed, if it is an ok of operations and a fault has struck its subject."""
     open_until: Sequence[float] = field(default=(), compare=False)
-    """For each thing that the run ended too soon to judge, the time until which it would have had to go on."""
+    """These are the times until which the run would have had to go on, one for each thing that was left unjudged."""
 
     @property
     def untested(self) -> Sequence[str]:
@@ -337,11 +337,11 @@ class Needs:
     across_cuts: bool = False
     """During a partition it can fail only by a read of a key that another side has written."""
     quiet: bool = False
-    """It cannot judge what changes in the last seconds of a run, so the run waits for it (`quiet_time.py`)."""
+    """The check cannot judge what changes in the last seconds of a run, so the run waits for it (`quiet_time.py`)."""
     daemonsets: Literal["", "always", "if alone"] = ""
     """A fault must have touched a node of a DaemonSet: in any run, or if no other controller has pods of the user."""
     after: Succession | None = None
-    """It guards what follows this, and has a gap if the faults did not get so far (`successors.py`)."""
+    """The check guards what follows this event, and has a gap if the faults did not get so far (`successors.py`)."""
 
     @property
     def of_all_types(self) -> bool:

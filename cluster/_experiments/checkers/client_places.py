@@ -27,7 +27,7 @@ _RULES = {
     "serializable": "Clients with serializable reads and no `at` reach all sides, to read on one and write on another.",
     "too few": "Clients without `at` reach all sides if none of their workload would be with the majority.",
 }
-"""By the `reason` of a `ClientPlace`."""
+"""The keys are the values that the `reason` of a `ClientPlace` can have."""
 _CONTROL_PLANE = "Only the control plane was cut, so no request had to cross the cut."
 _MOST_CUTS = 8
 

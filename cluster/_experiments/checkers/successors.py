@@ -26,7 +26,7 @@ _OF_LEADERS = {
     "election": (("store",), "elections", "the store could have elected another leader"),
     "takeover": (("kube-controller-manager", "kube-scheduler"), "lease-takeover", "a standby could have taken over"),
 }
-"""For each succession of leaders, their roles, its mechanism, and its event in words."""
+"""Each succession of leaders has their roles, its mechanism, and its event in words."""
 
 
 def gaps(run: Run, check: str, succession: Succession) -> Iterator[Gap]:

@@ -222,7 +222,7 @@ def _side_of_own_client(operation: Operation, group: Sequence[str] | None) -> st
 
 
 def _side(site: str, groups: Mapping[str, Sequence[str]], machines: Mapping[str, str], placed: Sequence[str]) -> str:
-    """`placed` is the side on which the partition has put a client without a site."""
+    """Returns the name of a client's side. A client without a site is on the side that the partition has `placed`."""
     for name, group in groups.items():
         if placed and group == placed:
             return name

@@ -26,7 +26,7 @@ from cluster._experiments.scenario.model import Target, TargetTerm
 from cluster._kubernetes.api.pod_selectors import TERM, split_namespace, union_of
 
 EVERY_SIDE = Target("every side", (TargetTerm("all"),))
-"""In a workload's `at`, it asks for a client on each side of any partition."""
+"""This value of a workload's `at` asks for a client on each side of any partition."""
 Needs = Literal["shape", "store", "leases", "pods", "nodes", "links", "groups"]
 """What is needed to resolve it: the cluster's shape alone; the status of the store's members (role, term);
 Leases; Pods; Nodes; which apiserver or member a host talks to; the other groups of the same partition."""

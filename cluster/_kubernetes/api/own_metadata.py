@@ -11,7 +11,7 @@ from cluster._kubernetes.api.pod_templates import TEMPLATES
 SCHEDULER = "capstan.dev/scheduler"
 """The annotation by which a Service chooses one of `SCHEDULERS`."""
 LEAST_CONNECTIONS = ("lc", "wlc", "sed", "nq")
-"""They choose alike, because kube-proxy gives all endpoints one weight; so do rr and wrr."""
+"""These schedulers choose alike, because kube-proxy gives all endpoints one weight; so do rr and wrr."""
 SCHEDULERS = ("random", "round-robin", "rr", "wrr", *LEAST_CONNECTIONS, "sh", "dh")
 """Random as with iptables and nftables, and the schedulers of ipvs: sh and dh hash the source and the destination."""
 SIMULATED_LOAD = "capstan.dev/simulated-load"

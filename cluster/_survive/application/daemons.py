@@ -20,7 +20,7 @@ DAEMON_SET = "DaemonSet"
 NEIGHBOURS = "capstan-neighbours"
 """The namespace of the pods that faults put beside a DaemonSet's. No quota of the user's applies there."""
 POOL_TAINT: Object = {"key": "capstan.dev/pool", "value": "other", "effect": "NoSchedule"}
-"""It stands for the taints with which a platform sets nodes apart, as those with GPUs or of the control plane."""
+"""This taint stands for those with which a platform sets nodes apart, such as nodes with GPUs."""
 NEW_WORKER = {"cpu": 4000, "memory": 8 << 30, "ephemeral-storage": 100 << 30}
 """The room on a worker that joins, in the units of `views.pod_requests`."""
 _ASSUMED_PRIORITY = 1_000_000_000

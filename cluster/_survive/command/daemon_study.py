@@ -50,7 +50,7 @@ class DaemonStudy:
         return {daemon for _, daemon in self._outcomes}
 
     def prove(self, others: Iterable[Lead]) -> None:
-        """`others` are the causes of the harm to Services."""
+        """Tries the DaemonSets' patches, together with those for the `others`, which harm Services."""
         helpful = (lead for lead in others if lead.proof and lead.proof.helped)
         self.prover.prove([patch for lead in helpful for patch in lead.mend.patches])
         for lead in self._shared:

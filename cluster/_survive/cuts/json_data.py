@@ -10,7 +10,7 @@ from cluster._survive.cuts import sentences
 from cluster._survive.cuts.result import Answer
 
 FORMAT = 1
-"""It changes only when a field goes away or gets another meaning."""
+"""The number changes only when a field goes away or gets another meaning."""
 
 
 def to_data(answer: Answer) -> dict[str, Any]:

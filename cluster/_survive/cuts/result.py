@@ -27,7 +27,7 @@ Reaction = Literal[
 
 @dataclass(frozen=True, slots=True)
 class Phase:
-    """Of the requests that were due in this time, this `share` was answered."""
+    """A phase is a time in which the same `share` of the requests was answered."""
 
     since: float
     until: float
@@ -51,7 +51,7 @@ class Availability:
 
 @dataclass(frozen=True, slots=True)
 class Side:
-    """`clients` are the machines from which Services were asked. `changes` has the outcomes by workload and kind."""
+    """One side of a cut. Services were asked from its `clients`, and `changes` has outcomes by workload and kind."""
 
     machines: tuple[str, ...]
     clients: tuple[str, ...]
@@ -123,7 +123,7 @@ class CutResult:
 
     @property
     def doubled(self) -> list[Fate]:
-        """Those that are meant to run once, and ran twice."""
+        """Returns the workloads that are meant to run once, and ran twice."""
         return [fate for fate in self.workloads.values() if fate.twice and fate.runs_once]
 
 
@@ -138,7 +138,9 @@ class Worker:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """`limits` has for each Service the seconds without an answer after which it is down, and `needs` the Services that
+    """The answer of `cap -f`.
+
+    `limits` has for each Service the seconds without an answer after which it is down, and `needs` the Services that
     it calls. `untried` says why a kind of cut was not made, and `unanswered` what did not work without any cut."""
 
     world: str
@@ -159,7 +161,7 @@ class Answer:
     untried_changes: Mapping[str, str] = field(default_factory=dict)
     """Why a change was not tried, by its title, such as "the autoscaler of Deployment web"."""
     replaceable: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """For each Service, those of its workloads whose evicted pods are replaced at once."""
+    """Each Service has here those of its workloads whose evicted pods are replaced at once."""
 
     @property
     def made(self) -> list[CutResult]:

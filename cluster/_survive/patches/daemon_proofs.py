@@ -44,7 +44,7 @@ class DaemonProver:
         self._before = {outcome.aim: outcome for outcome in outcomes}
 
     def prove(self, others: Sequence[Object]) -> None:
-        """`others` are the patches for the Services' harm, which the user will apply along with these."""
+        """Tries the patches together with the `others` for Services, because the user will apply all at once."""
         for number in range(1, _MOST_ROUNDS + 1):
             if not (fresh := [lead for lead in self._patched() if lead.proof is None]):
                 return

@@ -137,8 +137,9 @@ def _lost_node_rollout(course: Course) -> list[Entry]:
 
 
 def _broken_version(daemon: Workload) -> Entry:
-    """Its main program passes no probe, and ends after some seconds. The sidecars go on, as they do in an upgrade, so
-    that their probes hide no missing one."""
+    """Returns the change to a version whose main program passes no probe, and ends after some seconds.
+
+    The sidecars go on, as they do in an upgrade, so that their probes hide no missing one."""
     container = daemons.main_container(daemon)
     command = ["sh", "-c", f"sleep {BROKEN_AFTER}; exit 1"]
     broken: Object = {"name": container["name"], "image": "busybox", "command": command}

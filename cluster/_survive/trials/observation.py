@@ -215,7 +215,9 @@ def _nodes(run: Run, since: float) -> tuple[dict[str, str], float]:
 
 def _readiness_of_nodes(run: Run) -> dict[str, list[tuple[float, bool]]]:
     found: dict[str, list[tuple[float, bool]]] = {}
-    for event in (each for each in run.events if each.kind == "Node"):
+    for event in run.events:
+        if event.kind != "Node":
+            continue
         changes, is_ready = found.setdefault(meta.name_of(event.object), []), views.node_ready(event.object)
         if not changes or changes[-1][1] != is_ready:
             changes.append((event.time, is_ready))

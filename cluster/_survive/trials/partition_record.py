@@ -15,7 +15,7 @@ _SCALABLE = ("Deployment", "StatefulSet", "ReplicaSet")
 
 
 class Running(NamedTuple):
-    """By its kubelet's journal, a container of the pod with this `uid` ran in this time."""
+    """A container of the pod with this `uid` ran in this time, as its kubelet's journal shows."""
 
     uid: str
     since: float
@@ -39,7 +39,7 @@ class Written(NamedTuple):
 
 
 class Resized(NamedTuple):
-    """From this time on, the workload asked for so many replicas."""
+    """The workload asked for so many replicas from this time on."""
 
     time: float
     ref: Ref
@@ -56,7 +56,7 @@ class Awaited(NamedTuple):
 
 
 class PartitionRecord(NamedTuple):
-    """`groups` has the machines of each side. It is empty in a run that has changed objects without a partition."""
+    """What a run has shown of its cut. `groups` has the machines of each side, and is empty if there was no cut."""
 
     groups: tuple[tuple[str, ...], ...]
     healed: float

@@ -40,7 +40,7 @@ class Trial:
     objects: str = ""
     """The name of the file with its objects."""
     awaits_recovery: bool = True
-    """Without it, nothing after the healing is read, and a simulation ends there."""
+    """A trial that does not await the recovery reads nothing after the healing, and its simulation ends there."""
 
     @property
     def address(self) -> Ref | None:
