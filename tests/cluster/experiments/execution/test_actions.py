@@ -58,6 +58,20 @@ def ruled(kind: str) -> Look:
     return look
 
 
+def isolated(world: SimWorld, runner: Runner) -> None:
+    """Each client loses the links that the member beside it loses."""
+    (strike,) = runner.log.faults
+    (alone,), members = strike.targets, ("store-0", "store-1", "store-2")
+    assert {rule.TYPE for rule in world.network.rules.rules} == {"partition"}
+    assert all(rule.expires > world.time() for rule in world.network.rules.rules), "a rule without a deadline"
+    beside = {place.client: place.beside for place in strike.places}
+    assert sorted(beside.values()) == list(members)
+    for host, member in (beside | {name: name for name in members}).items():
+        for other in set(members) - {host}:
+            is_apart = (member == alone) != (other == alone)
+            assert (cut(world, host, other), cut(world, other, host)) == (is_apart, is_apart), (host, other)
+
+
 def down(*names: str) -> Look:
     def look(world: SimWorld, runner: Runner) -> None:
         assert [name for name in world.hosts() if not world.running(name)] == list(names)
@@ -82,7 +96,7 @@ def clock(offset: float, rate: float = 1.0, drift: float = 1.0) -> Look:
 
 LINKS: dict[str, tuple[dict[str, Any], Look]] = {
     "partition": ({"shape": "minority-with-leader"}, leader_alone),
-    "isolate": ({"targets": "leader:store"}, ruled("partition")),
+    "isolate": ({"targets": "leader:store"}, isolated),
     "delay": ({"by": 0.02, "jitter": 0.01, "distribution": "normal", "correlation": 0.5}, ruled("delay")),
     "loss": ({"probability": 0.3, "kinds": ("raft.*",)}, ruled("loss")),
     "duplicate": ({"probability": 0.5}, ruled("duplicate")),
@@ -255,7 +269,8 @@ def test_a_minority_with_the_leader_may_be_cut_off_one_way() -> None:
     (cut,) = run.strikes
     (alone,), others = cut.groups
     assert cut.name == f"partition minority-with-leader: {alone} | {','.join(others)} (one way)"
-    assert {run.meta.machines[link.src] for link in cut.links if link.hit} == {alone}
+    (client,) = (place.client for place in cut.places if place.in_minority)
+    assert {run.meta.machines[link.src] for link in cut.links if link.hit and link.src != client} == {alone}
 
 
 def test_the_name_of_a_fault_includes_its_strength() -> None:
