@@ -157,7 +157,7 @@ workload: {type: tcp, options: {service: web, namespace: shop}}
 timeline:
 - {drain: "node-of:shop/app=web", within: 2s, for: 2s}
 - {await: operations failed >= 5, expect: never, within: 2s}
-checks: [{availability: {atLeast: 50%}}]
+checks: [{availability: {atLeast: 50%, within: 4s}}]
 """
 ROLLOUT = """
 workload: {type: http, options: {service: web, namespace: shop}}
