@@ -195,7 +195,9 @@ class Risk:
     struck_serving_clients: int | None = None
     struck_serving_peers: int | None = None
     struck_idle: int | None = None
-    """The pods that faults struck, by whether they served clients, only other pods that did, or neither."""
+    """The pods that faults struck, by whether they served clients, only other pods that did, or neither.
+
+    In a run without faults, these are the pods that its changes struck."""
     unsynced_bytes: int | None = None
     """The bytes that power cuts took from volumes."""
     pods: int | None = None

@@ -11,7 +11,7 @@ from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.options import Option
 from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import Operation
-from cluster._experiments.history.run import InjectedFault, Run
+from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
 
 Window = tuple[float, float]
 
@@ -34,6 +34,12 @@ def fault_end(fault: InjectedFault, run: Run) -> float:
 
 def hitting(run: Run) -> list[InjectedFault]:
     return [fault for fault in run.strikes if not fault.error and fault.proof != "nothing to hit"]
+
+
+def lasting(run: Run) -> list[InjectedFault]:
+    """Returns the faults that hit something and were in force for a while, unlike a deletion."""
+    faults = (fault for fault in hitting(run) if not fault.did("started"))
+    return [fault for fault in faults if fault_end(fault, run) - fault.since > AT_ONCE]
 
 
 def partitions(run: Run) -> list[InjectedFault]:

@@ -16,6 +16,7 @@ WORDS: Mapping[str, str] = {
     "no-pod-replaced": "no pod was evicted or deleted, and `{check}` is about what follows that",
     "limit-cannot-fail": "no outcome of this run could have broken the limits of `{check}`",
     "limit-diluted": "`{check}` passes thanks to the calm time, and fails with `during: fault`",
+    "limit-kept-by-waiting": "`{check}` passes as the clients' `timeout` outlasts the fault; write `during: fault`",
     "few-requests": "`{check}` rests on only {requests}; raise the workload's `rate`",
     "run-too-short": "the run ended before `{check}` could judge everything, which needs a `settle` of {seconds} s",
     "await-never-false": "`{condition}` was never false, so it shows no reaction to the fault",

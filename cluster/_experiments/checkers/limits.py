@@ -1,7 +1,8 @@
 """Finds the limits on requests that were kept for another reason than that the subject withstood the faults.
 
 A cut of 3 s in a run of 50 s may fail every request, and still leave 90 % of all requests answered. A limit may also be
-one that no run can break, or rest on a handful of requests.
+one that no run can break, or rest on a handful of requests. And clients with a long timeout may all get
+their answers, but only after the healing.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.clients.availability import share_answered_at_last
 from cluster._experiments.checkers.fault_windows import counted_windows
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.numbers import counted
@@ -34,9 +36,17 @@ def gaps(run: Run, check: Check, options: Options, finding: Finding, availabilit
         return
     if check.needs.requests == "all" and any(_bounds_the_outage(run, other, options) for other in availability):
         return
-    during = check.judge(run, replace(options, values={**options.values, "during": "fault"}))
+    of_faults = replace(options, values={**options.values, "during": "fault"})
+    during = check.judge(run, of_faults)
     if during.outcome == "violated" and during.looked_at >= _FEWEST:
-        yield gap("limit-diluted", check=finding.check)
+        is_waiting = check.needs.requests == "all" and _kept_by_waiting(run, of_faults, during)
+        yield gap("limit-kept-by-waiting" if is_waiting else "limit-diluted", check=finding.check)
+
+
+def _kept_by_waiting(run: Run, options: Options, during: Finding) -> bool:
+    """Returns whether the answers that came after the faults would keep `atLeast` without any calm time."""
+    least = options["atLeast"]
+    return least is not None and during.figures["answered"] < least <= share_answered_at_last(run, options)
 
 
 def _cannot_fail(run: Run, options: Options) -> bool:

@@ -200,7 +200,7 @@ class Exposure:
         later = sum(span_of(o)[1] > since for o in operations)
         if not self._knows_pods:
             return Risk(taken, later, unsynced_bytes=self._unsynced_bytes())
-        struck = {name for hazard in self.hazards for name in hazard.pods}
+        struck = {name for hazard in self._blamed for name in hazard.pods}
         members = self._application.members if self._application else ()
         return Risk(
             taken,
@@ -211,7 +211,7 @@ class Exposure:
             struck_idle=len(struck - self._serving),
             unsynced_bytes=self._unsynced_bytes(),
             pods=len(self._application.pods) if self._application else None,
-            spared_serving=len(self._served_before_last_hazard(members) - struck),
+            spared_serving=len(self._served_before_last(self._blamed, members) - struck),
             clients=self._own_clients(operations),
             states=sum(each.states for each in sweeps_in(self._run.finals)) or None,
             longest_fault_ms=self._longest_fault_ms(),
@@ -225,9 +225,9 @@ class Exposure:
             recorded_removals=self._recorded_removals(),
         )
 
-    def _served_before_last_hazard(self, pods: Iterable[SeenPod]) -> frozenset[str]:
+    def _served_before_last(self, hazards: Sequence[Hazard], pods: Iterable[SeenPod]) -> frozenset[str]:
         """Returns the serving pods that a hazard could have struck. A later replacement was not spared."""
-        last_began = max(hazard.since for hazard in self.hazards)
+        last_began = max(hazard.since for hazard in hazards or self.hazards)
         return self._serving.intersection(pod.name for pod in pods if pod.since < last_began)
 
     def _longest_fault_ms(self) -> int | None:
@@ -243,7 +243,7 @@ class Exposure:
         return len(ext4) if ext4 and all(ext4) else None
 
     def _unwiped_pods(self, pods: Iterable[SeenPod]) -> int | None:
-        keeping = self._served_before_last_hazard(filter(has_volume, pods))
+        keeping = self._served_before_last(self.hazards, filter(has_volume, pods))
         wiped = {name for fault in self._struck if fault.did("wiped") for name in self._pods_of(fault)}
         return len(keeping - wiped) if len(keeping) > 1 else None
 
@@ -296,6 +296,12 @@ class Exposure:
             changes = changes_reaching_pods(self._run, self._application)
             found += [self._of_change(change, self._application) for change in changes]
         return sorted(found, key=lambda hazard: hazard.since)
+
+    @cached_property
+    def _blamed(self) -> list[Hazard]:
+        """The hazards whose pods count as struck. What a rollout has replaced is not the doing of a fault, so changes
+        count only in a run without faults."""
+        return [self._of_fault(fault) for fault in self._struck] if hitting(self._run) else self.hazards
 
     @cached_property
     def _struck(self) -> list[InjectedFault]:

@@ -10,6 +10,7 @@ from cluster._experiments.checkers.checker import Places, Risk, Verdict
 from cluster._experiments.checkers.elections import spared_leader
 from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import UNTOUCHED
+from cluster._experiments.checkers.late_changes import late_change
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.own_hosts import ended_tasks
 from cluster._experiments.history.run import InjectedFault, Run
@@ -20,7 +21,7 @@ from cluster._experiments.report.verdict import painted, power_cuts, tag, untouc
 _MOST_WORDS = 80
 _LONGEST_FAULT = 160
 _LINES = """{title}
-{faults} {untouched} {pods} {leader} {stress} {checks} {finding}
+{faults} {untouched} {pods} {late} {leader} {stress} {checks} {finding}
 {measured} {stale} {syncs}
 {places}
 {tasks}
@@ -45,6 +46,7 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "second_gap": second_gap,
         "untouched": [untouched(verdict), "Some application was not touched." if untouched(verdict) else ""],
         "checks": _checks(verdict),
+        "late": late_change(run),
         "leader": [spared_leader(run) if verdict.about == "store" else "", ""],
         "places": _places(verdict.places),
         "title": [title + subject, run.meta.scenario + subject, ""],
@@ -57,7 +59,8 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "pods": [_pods(run, verdict.risk) if verdict.risk else "", ""],
         "finding": [_finding(verdict), ""],
     }
-    if gaps or parts["leader"][0]:  # a doubt is weighed by the fault and the figures, so these get their room first
+    # A doubt is weighed by the fault and the figures, so these get their room first.
+    if gaps or parts["late"][0] or parts["leader"][0]:
         order = [name for name in parts if name != "places"]
         order.insert(order.index("measured") + 1, "places")
         parts = {name: parts[name] for name in order}

@@ -17,7 +17,7 @@ from cluster._experiments.checkers.clients.requests import (
     requests_of,
     workload_of,
 )
-from cluster._experiments.checkers.fault_windows import counted_windows, hitting
+from cluster._experiments.checkers.fault_windows import counted_windows, hitting, lasting
 from cluster._experiments.checkers.numbers import counted, duration
 from cluster._experiments.history.run import Run
 
@@ -88,10 +88,14 @@ def _worst_part(requests: Sequence[Request]) -> str:
 
 
 def _last_await(run: Run) -> str:
+    """A healing at the very moment of an `await` is left out, because it follows the `await` and did not cause it."""
+    healings = [(fault.until, "healing") for fault in lasting(run) if fault.until is not None]
     for event in reversed(run.moments):
         if event.role != "await" or event.never_false or event.condition is None or event.condition.never:
             continue
-        if earlier := [each for each in _beginnings(run) if each[0] <= event.time]:
-            since, cause = earlier[-1]
+        earlier = [each for each in healings if each[0] < event.time]
+        earlier += [each for each in _beginnings(run) if each[0] <= event.time]
+        if earlier:
+            since, cause = max(reversed(earlier), key=lambda each: each[0])
             return f"`{event.condition.text}` held {duration(event.time - since)} after the preceding {cause}."
     return ""

@@ -19,6 +19,7 @@ from cluster._experiments.checkers.clients.requests import (
 )
 from cluster._experiments.checkers.elections import spared_leader
 from cluster._experiments.checkers.gaps import UNTOUCHED
+from cluster._experiments.checkers.late_changes import late_change
 from cluster._experiments.checkers.numbers import counted, percent
 from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.own_hosts import ended_tasks
@@ -68,6 +69,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     checks = _checks(results, colour)
     rest = [*_faults(run), *(f"  {text}" for text in dict.fromkeys(shortfalls(run)))]
     rest += [f"  {sentence}" for sentence in verdict.places.sentences] if verdict.places else []
+    rest += _late_change(run)
     rest += [*_leader(run, verdict), *_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict, with_mistakes=False)
     if meta.replay:
@@ -139,6 +141,11 @@ def _faults(run: Run) -> list[str]:
         until = "the end" if band.open else f"{band.until:.1f} s"
         lines.append(f"  {band.since:.1f} s to {until}  {band.strike.name or band.strike.action}: {band.sentence}")
     return ["faults:", *lines] if lines else []
+
+
+def _late_change(run: Run) -> list[str]:
+    sentence = late_change(run)[0]
+    return [f"  {sentence}"] if sentence else []
 
 
 def _leader(run: Run, verdict: Verdict) -> list[str]:

@@ -151,6 +151,14 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
     )
 
 
+def share_answered_at_last(run: Run, options: Options) -> float:
+    """Returns the share of the counted requests that were answered, even if only when the fault was over."""
+    found = _measure(run, options)
+    if found is None:
+        return 0.0
+    return sum(r.outcome == "ok" or r.error == HELD_BACK for r in found.requests) / len(found.requests)
+
+
 def _without_minority(run: Run, requests: list[Request], options: Options) -> tuple[list[Request], int]:
     """Leaves out the requests of clients that a cut has dealt to the minority, unless the check names a site. Also
     returns how many of those would have counted."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from operator import attrgetter
+from typing import Any
 
 from cluster._experiments.checkers.datatypes.tally import Tally, by_key
 from cluster._experiments.checkers.linearizability.lock_models import parse_acquire
@@ -20,7 +21,7 @@ def judge_tokens(history: Sequence[Operation]) -> Tally:
     for operations in by_key(history):
         fenced, plain = [], 0
         for o in tally.answered(operations, "acquire"):
-            if type(o.result) is int:
+            if _token(o) is not None:
                 fenced.append(o)
             elif o.result is not False:
                 plain += 1
@@ -30,6 +31,13 @@ def judge_tokens(history: Sequence[Operation]) -> Tally:
     return tally
 
 
+def _token(acquire: Operation) -> Any:
+    """Returns its token, or None. A revisioned store's is the revision that has created the lock's key, as in etcd."""
+    if type(acquire.result) is int:
+        return acquire.result
+    return acquire.revision if acquire.result is True and acquire.revision else None
+
+
 def _judge_lock(acquires: Sequence[Operation], tally: Tally) -> None:
     open_ = sorted(acquires, key=attrgetter("end"), reverse=True)
     given: dict[int, Operation] = {}
@@ -37,10 +45,11 @@ def _judge_lock(acquires: Sequence[Operation], tally: Tally) -> None:
     for o in sorted(acquires, key=attrgetter("start")):
         while open_[-1].end < o.start:
             ended = open_.pop()
-            if highest is None or ended.result > highest.result:
+            if highest is None or _token(ended) > _token(highest):
                 highest = ended
-        first = given.setdefault(o.result, o)
+        token = _token(o)
+        first = given.setdefault(token, o)
         if first is not o and parse_acquire(first.value)[0] != parse_acquire(o.value)[0]:
-            tally.found("duplicated", _TWICE, first, o, token=o.result)
-        elif highest and o.result < highest.result:
-            tally.found("nonmonotonic", _LOWER, highest, o, token=o.result, higher=highest.result)
+            tally.found("duplicated", _TWICE, first, o, token=token)
+        elif highest and token < _token(highest):
+            tally.found("nonmonotonic", _LOWER, highest, o, token=token, higher=_token(highest))

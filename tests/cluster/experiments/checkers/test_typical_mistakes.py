@@ -1,14 +1,19 @@
 """A typical mistake in an experiment gets a word, and the sound experiment next to it gets no warning."""
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from cluster._experiments.checkers.elections import spared_leader
+from cluster._experiments.checkers.late_changes import late_change
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.history.run import TimelineEvent
+from cluster._experiments.report.brief import brief
 from cluster._experiments.report.measured import measured
+from cluster._experiments.report.summary import summary
 from tests.cluster.experiments.checkers import test_client_places as places
-from tests.cluster.experiments.checkers.runs import cut, gap_keys, note, run, run_check, strike, with_meta, write
+from tests.cluster.experiments.checkers.runs import cut, gap_keys, note, op, run, run_check, strike, with_meta, write
 from tests.cluster.experiments.controls.playing import load, play
 
 # ── answers after the healing ────────────────────────────────────────────────────────────────────────────────
@@ -58,6 +63,15 @@ def test_a_limit_that_says_little_is_a_gap(limits, expected):
     assert tuple(key for key in gap_keys(verdict) if key.startswith(("limit", "few"))) == expected
 
 
+@pytest.mark.parametrize(("failed", "key"), [(0, "limit-kept-by-waiting"), (3, "limit-diluted")])
+def test_the_gap_names_a_long_timeout_if_that_alone_keeps_the_limit(failed, key):
+    calm = [write(1, at, at + 0.01) for at in range(100) if not 10 <= at < 15]
+    held = [write(1, at, 15.5, outcome="fail" if at < 10 + failed else "ok") for at in range(10, 15)]
+    case = replace(outage(), operations=(*calm, *held))
+    verdict = evaluate(case, [ManualCheckRequest("availability", {"atLeast": "90%"})])
+    assert [each for each in gap_keys(verdict) if each.startswith("limit")] == [key]
+
+
 def test_the_calm_time_dilutes_a_percentile_too():
     writes = [write(1, at, at + (0.5 if 10 <= at < 15 else 0.01)) for at in range(100)]
     check = ManualCheckRequest("latency", {"percentile": 90, "atMost": "100ms"})
@@ -93,6 +107,30 @@ def elected(time, member, term):
 def test_it_is_said_if_no_election_took_place(struck, later, said):
     case = run(strikes=[strike("pause", 5, 7, struck)], records=[elected(0, "store-0", 1), *later])
     assert spared_leader(case) == said
+
+
+# ── changes and locks ────────────────────────────────────────────────────────────────────────────────────────
+
+
+@pytest.mark.parametrize(
+    ("at", "other", "is_late"),
+    [
+        (4, [], False),
+        (6, [], False),
+        (10, [], True),
+        (12, [cut(11, 13)], False),
+        (12, [strike("pause", 1, None, "worker-0")], True),
+    ],
+)
+def test_it_is_said_if_a_change_came_after_the_cut(at, other, is_late):
+    case = run(strikes=[cut(5, 10), *other], moments=[TimelineEvent(at, "scale web", role="change")])
+    assert late_change(case)[0] == "The change `scale web` came after the cut had ended, not during it." * is_late
+
+
+@pytest.mark.parametrize(("revision", "outcome"), [(8, "ok"), (7, "violated"), (6, "violated")])
+def test_the_revision_of_an_acquire_is_its_fencing_token(revision, outcome):
+    acquires = [op("acquire", "a", 1, 2, True, revision=7), op("acquire", "b", 3, 4, True, revision=revision)]
+    assert run_check("fencing-tokens", run(operations=acquires)).outcome == outcome
 
 
 # ── whole experiments ────────────────────────────────────────────────────────────────────────────────────────
@@ -131,3 +169,38 @@ def test_a_cut_that_was_healed_at_once_names_the_remedy():
     verdict = places.verdict_of(places.store('{partition: "leader:store | rest", for: 8s}, heal'))
     assert (verdict.outcome, gap_keys(verdict)) == ("unknown", ("no-hit", "healed-at-once"))
     assert "`blocking: true`" in verdict.reason
+
+
+ROLLOUT_AFTER_THE_CUT = """
+capstan: 1
+cluster:
+  masters: 1
+  workers: 3
+  objects:
+  - {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      replicas: 3
+      selector: {matchLabels: {app: web}}
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: nginx}]}}
+steadyState: [endpoints web = 3]
+workload: {type: http, rate: 10, timeout: 200ms, options: {service: web}}
+settle: 0s
+timeline:
+- wait: 1s
+- {partition: "worker-1 | rest", for: 1s, blocking: true}
+- setImage: {object: deployment/web, image: "nginx:1.27"}
+- await: deployment web is rolled out
+checks: [availability: {during: partition, atLeast: 10%}]
+"""
+
+
+@pytest.mark.slow
+def test_a_rollout_after_the_healing_is_named_and_its_pods_are_not_blamed_on_the_cut():
+    case, verdict = play(load(ROLLOUT_AFTER_THE_CUT), 0)
+    text = brief(case, verdict, Path("report.html"))
+    assert (verdict.risk.struck_serving_clients, verdict.risk.spared_serving) == (1, 2)
+    assert "came after the cut had ended" in text
+    assert "came after the cut had ended" in summary(case, verdict)

@@ -82,11 +82,17 @@ def test_quick_reads_hide_no_refused_write_and_no_slow_answer():
     assert "The slowest answer took 3.00 s. 5 serializable reads may have been stale." in text
 
 
-def test_without_clients_the_last_await_is_measured():
+@pytest.mark.parametrize(
+    ("until", "said"),
+    [
+        (2, "2.00 s after the preceding healing"),
+        (4, "3.00 s after the preceding fault"),
+        (9, "3.00 s after the preceding fault"),
+    ],
+)
+def test_without_clients_the_last_await_is_measured(until, said):
     event = TimelineEvent(4, "", outcome="ok", role="await", condition=AskedCondition("store", text="store is whole"))
-    assert "`store is whole` held 3.00 s after the preceding fault." in screen(
-        run(strikes=[cut(1, 2)], moments=[event])
-    )
+    assert f"`store is whole` held {said}." in screen(run(strikes=[cut(1, until)], moments=[event]))
 
 
 @pytest.mark.parametrize(
