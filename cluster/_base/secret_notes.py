@@ -41,3 +41,9 @@ def note_document(text: str) -> None:
     """Notes the text of a user's file, which an error may quote before anything has searched it."""
     for notes in _collecting:
         notes.documents.add(text)
+
+
+def forget_document(text: str) -> None:
+    """Spares a text the search that Capstan wrote and masked itself. Its keys would make secrets of ordinary values."""
+    for notes in _collecting:
+        notes.documents.discard(text)

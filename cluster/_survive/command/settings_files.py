@@ -10,6 +10,7 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.secret_notes import forget_document
 from cluster._survive.application.unread import Unread
 from cluster._survive.command import settings
 from cluster._survive.command.settings import Settings
@@ -58,11 +59,14 @@ def read_baseline(given: str) -> Baseline:
     if not file.exists():
         remedy = "make it with `survive --out FOLDER` on the earlier manifests, and name that folder"
         raise UsageError("there is no such answer", place=str(file), remedy=remedy)
+    text = read_text(file)
     try:
-        data = json.loads(read_text(file))
+        data = json.loads(text)
     except (ValueError, RecursionError):
         data = None
-    return baseline.read(data, str(file))
+    earlier = baseline.read(data, str(file))
+    forget_document(text)
+    return earlier
 
 
 def tried_by(earlier: Baseline, scope: Scope, alternatives: Sequence[Alternative]) -> list[Alternative]:

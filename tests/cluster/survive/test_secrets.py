@@ -9,8 +9,10 @@ import pytest
 import yaml
 
 from cluster._entrances.cli.main import main
+from cluster._entrances.cli.terminal import filtering
 from cluster._survive.application.intake import take_in
 from cluster._survive.command import request
+from cluster._survive.command.settings_files import read_baseline
 from cluster._survive.patches import hunks
 from cluster._survive.patches.editor import Editor
 from cluster._survive.report.result import Survival
@@ -243,3 +245,12 @@ def test_a_default_password_of_a_chart_is_known_without_its_name(chart):
     sources.read()
     assert sources.output.file("application.yaml", "args: [canary-1]").startswith(WARNING)
     assert sources.output.file("application.yaml", "args: [orders]") == "args: [orders]"
+
+
+def test_a_baseline_makes_no_secret_of_the_names_of_files_with_secrets(capsys):
+    stored = json.loads((Path(__file__).parents[2] / "releases/survive-bbb46362.json").read_text())["plain"]
+    write("survive.json", json.dumps(stored | {"filesWithSecrets": ["application.yaml"]}))
+    with filtering(["survive"], quotes_files=True):
+        read_baseline("survive.json")
+        print("Do not publish application.yaml.")
+    assert capsys.readouterr().out == "Do not publish application.yaml.\n"
