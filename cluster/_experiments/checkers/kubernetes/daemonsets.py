@@ -26,6 +26,7 @@ from cluster._experiments.history.run import ObjectEvent, Run
 from cluster._kubernetes.api import meta, views
 
 _LEASE = "kube-controller-manager"
+_NOT_READY = "node.kubernetes.io/not-ready"
 
 
 def find_duplicate_daemon_pods(events: Iterable[RawWatchEvent]) -> list[Violation]:
@@ -169,7 +170,8 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
     for daemon_set in sets.values():
         for name in _uncovered_nodes(nodes, daemon_set):
             since = max(changed.get(meta.uid_of(daemon_set), 0.0), changed.get(name, 0.0))
-            if violations.is_due(since + options["within"], run):
+            # A node that is still coming up is owed no pod yet, but a longer run might have seen it go without.
+            if violations.is_due(since + options["within"], run) and _is_up(nodes, name, daemon_set):
                 sentence = (
                     f"{name} has no pod of {describe_object(daemon_set)} at the end ({run.meta.seconds:.1f} s), though "
                     f"the node is Ready and eligible, and neither has changed since {since:.1f} s"
@@ -207,13 +209,22 @@ def _eligibility(node: Object) -> tuple[object, ...]:
     return (node.get("spec"), meta.labels_of(node), views.node_ready(node))
 
 
+def _is_up(nodes: SchedulerView, name: str, daemon_set: Object) -> bool:
+    """Returns whether a node is Ready, and no longer keeps the pod off by the taint of a node that is not."""
+    node = nodes.objects.by_kind("Node")[name]
+    taints = [taint for taint in views.taints(node) if taint.get("key") == _NOT_READY]
+    tolerations = views.tolerations(daemon_set["spec"]["template"])
+    return views.node_ready(node) and views.untolerated_taint(taints, tolerations) is None
+
+
 def _uncovered_nodes(nodes: SchedulerView, daemon_set: Object) -> Iterator[str]:
+    """Yields the nodes without a pod that are eligible, or will be once they are up."""
     uid = meta.uid_of(daemon_set)
     template: dict[str, Any] = daemon_set["spec"]["template"]
     for name, node in sorted(nodes.objects.by_kind("Node").items()):
-        if not views.node_ready(node) or not views.node_matches(template, node):
+        if not views.node_matches(template, node):
             continue
-        taints = [t for t in views.taints(node) if t.get("key") != "node.kubernetes.io/unschedulable"]
+        taints = [t for t in views.taints(node) if t.get("key") not in ("node.kubernetes.io/unschedulable", _NOT_READY)]
         if views.untolerated_taint(taints, views.tolerations(template)) is not None:
             continue
         if not any(_daemon_set_uid(pod) == uid and not meta.deleting(pod) for pod in nodes.pods_on_node(name)):

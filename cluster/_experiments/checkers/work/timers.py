@@ -161,10 +161,15 @@ def too_short(run: Run, mechanism: str) -> str:
     """Returns a clause on the timer that the faults have not outlasted, or "" if the mechanism waited on none."""
     if mechanism in _AFTER_LOST_NODE:
         step, lasted = _AFTER_LOST_NODE[mechanism], longest_node_loss(run)
-        needed = _latest(step)(timing_of(run))
+        timing = timing_of(run)
+        needed = _latest(step)(timing)
         if 0 < lasted < needed:
             what = "its pods are evicted" if step == "evicted" else "that is noticed"
-            return f"a node was lost for {lasted:.3g} s, and it takes up to {math.ceil(needed)} s until {what}"
+            waits = f"the grace period of {timing.node_monitor_grace:g} s"
+            if step == "evicted":
+                waits += f" and the default toleration of {timing.default_toleration:g} s"
+            enough = f"{math.ceil(needed)} s are enough, with a margin"
+            return f"a node was lost for {lasted:.3g} s, but {what} only after {waits} ({enough})"
     if mechanism in _LEADERS:
         lasting = [fault for fault in hitting(run) if fault.did("cut", "stopped")]
         lasted = max((fault_end(fault, run) - fault.since for fault in lasting), default=math.inf)

@@ -49,7 +49,13 @@ def test_a_control_claims_no_more_than_the_fault_has_shown(named):
 @pytest.mark.parametrize(
     ("fault", "mechanism", "said"),
     [
-        (cut(5), "pod-creation", "a node was lost for 5 s, and it takes up to 21 s until its pods are evicted"),
+        (
+            cut(5),
+            "pod-creation",
+            "a node was lost for 5 s, but its pods are evicted only after the grace period of 2 s and the default "
+            "toleration of 15 s (21 s are enough, with a margin)",
+        ),
+        (cut(0.5), "node-grace", "that is noticed only after the grace period of 2 s (4 s are enough"),
         (cut(0.1, "machine of leader:store"), "elections", "a fault lasted 0.1 s, and it takes up to"),
         (
             {"pause": "leader:controller-manager", "for": 0.2, "blocking": True},

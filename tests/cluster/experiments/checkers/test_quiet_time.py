@@ -75,3 +75,10 @@ def test_the_slow_timers_of_a_profile_get_their_time():
     run, verdict = play(given, 0)
     assert verdict.outcome == "holds", verdict.reason
     assert settled_for(run) > 10
+
+
+@pytest.mark.slow
+def test_a_node_that_is_still_coming_up_without_its_pod_is_named_as_a_gap():
+    timeline = [{"wait": "1s"}, {"kill": "controller-manager-0"}, {"join": 1}, {"wait": "1s"}]
+    _, short = play(scenario([AGENT], timeline, ["daemonset-coverage"], settle="0s", duration="2s"), 0)
+    assert (short.outcome, gap_keys(short)[0]) == ("holds", "run-too-short")
