@@ -115,6 +115,8 @@ class CutResult:
     nodes_lost_after: float | None = None
     workloads: Mapping[str, Fate] = field(default_factory=dict)
     way_back: WayBack | None = None
+    changes_seconds: float = 0.0
+    """How long the longest of the cuts lasted in which the changes were tried."""
 
     @property
     def serving_side(self) -> Side:

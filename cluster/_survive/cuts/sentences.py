@@ -26,6 +26,8 @@ _REACTIONS = {
     "waits-for-node": "No node fits the new pod of {}.",
     "not-replaced": "No working pod replaces that of {}.",
 }
+_RACE = "real Kubernetes can evict pods through a race"
+"""It did so in each real cut from all masters (docs/reference/timing.md). Capstan's controller lacks that race."""
 _SO_FAR = "for all {length} of a cut that ended before Kubernetes had finished reacting"
 _LOSSES = {
     "for good": "{names} even after the cut heals",
@@ -171,10 +173,16 @@ def _doubles(answer: Answer) -> Iterator[str]:
     unseen = [*answer.undecided, *(fate for fate in answer.unmet if fate.runs_once)]
     if unknown := distinct([*(fate.name for fate in unseen if not fate.twice), *answer.idle_jobs]):
         yield f"It is unknown whether {listed(unknown)} would run twice."
-    elif not doubled and answer.has_parted_workers:
-        yield "No singleton or Job runs twice."
     elif not doubled:
-        yield "No singleton or Job ran twice, but the only cut was one in which Kubernetes evicts nothing."
+        yield _no_doubles(answer)
+
+
+def _no_doubles(answer: Answer) -> str:
+    if all(cut.kind != "masters" for cut in answer.made):
+        return "No singleton or Job runs twice."
+    if answer.has_parted_workers:
+        return f"No singleton or Job ran twice, but in the cut from all masters {_RACE}."
+    return f"No singleton or Job ran twice, but the only cut evicted nothing here, and {_RACE}."
 
 
 def _worst_way_back(answer: Answer) -> str:
@@ -217,6 +225,9 @@ def rows(cut: CutResult) -> dict[str, str]:
         return {"Unknown": f"{cut.problem}."}
     names = {title: fate.name for title, fate in cut.workloads.items()}
     found = {SIDE_NAMES[name]: [*_services(side), *_changes(side, names)] for name, side in cut.sides.items()}
+    if cut.changes_seconds > cut.seconds and cut.sides[MAJORITY].changes:
+        longest = duration(cut.changes_seconds)
+        found[SIDE_NAMES[MAJORITY]].append(f"Changes were tried in longer cuts, of up to {longest}.")
     found |= {"Kubernetes": list(_reactions(cut)), "Twice": list(_twice(cut)), "Way back": [_way_back(cut)]}
     return {label: " ".join(said) for label, said in found.items() if said}
 
@@ -271,7 +282,7 @@ def _reactions(cut: CutResult) -> Iterator[str]:
     evictions = [fate.evicted_after for fate in cut.workloads.values() if fate.evicted_after is not None]
     noticed = f"It notices the cut after {duration(cut.nodes_lost_after)}"
     if cut.kind == "masters" and not evictions:
-        yield f"{noticed}, and evicts nothing, because all nodes are lost."
+        yield f"{noticed}, and evicts nothing here, because all nodes are lost, but {_RACE}."
         return
     yield f"{noticed}, and evicts pods after {duration(min(evictions))}." if evictions else f"{noticed}."
     if replaced := fates.pop("replaced", None):
@@ -359,8 +370,6 @@ def limits(answer: Answer) -> list[str]:
         ]
     else:
         said = ["The containers were real, but only their answers were counted, never the consistency of your data."]
-    if any(cut.kind == "masters" for cut in answer.made):
-        said.append("When all nodes are lost at once, a race in Kubernetes can still evict the pods of a few.")
     if answer.is_shortened:
         said.append("Kubernetes' long waits were shortened and converted back. With --seconds they take their time.")
     return said

@@ -195,7 +195,13 @@ class _Runs:
             nodes_lost_after=reactions.nodes_lost_after(),
             workloads=reactions.fates(),
             way_back=reactions.way_back(got for side in sides.values() for got in side.services.values()),
+            changes_seconds=self._longest_change(cut),
         )
+
+    def _longest_change(self, cut: Cut) -> float:
+        runs = (self._observed(cut, change) for change in self._changes)
+        lengths = (seen.partition.healed - seen.since for seen in runs if seen.partition and not seen.problem)
+        return round(max(lengths, default=0.0), 1)
 
     def _side(self, side: str, machines: Sequence[str], seen: Observation, length: float) -> Side:
         services, sites = {}, set[str]()

@@ -136,6 +136,23 @@ def test_the_first_line_names_only_a_loss_that_was_seen():
     assert "web until the cut heals" in sentences.summary(answer_with(DOWN, SHORT))[0]
 
 
+def test_changes_that_were_tried_in_a_longer_cut_say_so():
+    [cut] = answer_with(fate=SHORT).cuts
+    sides = {name: replace(side, changes={"Deployment web": {"rollout": "stalls"}}) for name, side in cut.sides.items()}
+    same, longer = (sentences.rows(replace(cut, sides=sides, changes_seconds=s))["Majority"] for s in (100, 110))
+    assert longer == f"{same} Changes were tried in longer cuts, of up to 110 s."
+
+
+def test_what_a_race_of_kubernetes_can_overturn_is_said_with_that_race():
+    [worker] = answer_with().cuts
+    masters = replace(worker, kind="masters")
+    assert "No singleton or Job runs twice." in sentences.summary(answer_with())
+    assert "through a race" in sentences.rows(masters)["Kubernetes"]
+    for cuts in ((masters,), (worker, masters)):
+        [line] = (each for each in sentences.summary(answer_with(cuts=cuts)) if each.startswith("No singleton"))
+        assert "through a race" in line
+
+
 def metric(name="cpu", **target):
     target = target or {"type": "AverageValue", "averageValue": "1"}
     return {"type": "Resource", "resource": {"name": name, "target": target}}
@@ -277,6 +294,7 @@ def test_the_command_writes_an_answer_whose_scenario_repeats_the_cut(tmp_path, m
     assert data == json.loads((tmp_path / "out/cap.json").read_text())
     worker, masters = data["cuts"]
     assert worker["workloads"]["Deployment alone"]["twice"]
+    assert worker["changesSeconds"] > worker["nodesLostAfter"]
     assert masters["workloads"]["Deployment alone"]["reaction"] == "not-evicted"
     assert masters["sides"]["minority"]["services"]["alone"]["outcome"] == "answers"
     assert masters["sides"]["majority"]["changes"]["Deployment alone"]["scaling"] == "stalls"
