@@ -1,7 +1,7 @@
 """Latency percentiles and rates over time, for plots and summaries.
 
-A request counts in the interval in which it was due, and so does its latency. Only answered requests have one; the
-rates count all.
+A request counts in the interval in which it was due, and so does its latency. Only answered requests have one, and
+computed ones only if a cost or a delay gave them one. The rates count all.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster._base.quantiles import quantile
-from cluster._experiments.checkers.clients.requests import requests_of
+from cluster._experiments.checkers.clients.requests import Request, requests_of
 from cluster._experiments.history.record import Operation
 
 BINS = 200
@@ -42,6 +42,11 @@ def width_for(seconds: float, bins: int = BINS) -> float:
     return next((width for width in WIDTHS if seconds / width <= bins), max(WIDTHS[-1], seconds / bins))
 
 
+def _has_latency(request: Request) -> bool:
+    """A request to a Service that took no time at all was computed, and nothing about its latency is known."""
+    return request.outcome == "ok" and (request.latency > 0 or not request.operation.asks_service)
+
+
 def series(operations: Sequence[Operation], seconds: float, width: float = 0.0) -> Series:
     """`width`: seconds of an interval; 0 chooses it by the length of the run and the number of operations."""
     width = width or width_for(seconds, max(10, min(BINS, len(operations) // MIN_SAMPLES)))
@@ -51,7 +56,7 @@ def series(operations: Sequence[Operation], seconds: float, width: float = 0.0) 
     for request in requests_of(operations):
         place = min(count - 1, max(0, int(request.due / width)))
         tallies[request.outcome][place] += 1
-        if request.outcome == "ok":
+        if _has_latency(request):
             taken[place].append(request.latency)
     for values in taken:
         values.sort()
@@ -64,6 +69,6 @@ def series(operations: Sequence[Operation], seconds: float, width: float = 0.0) 
 
 
 def overall(operations: Iterable[Operation]) -> dict[str, float]:
-    """p50, p95, p99 and max in seconds over all answered operations; empty if there are none."""
-    taken = sorted(r.latency for r in requests_of(operations) if r.outcome == "ok")
+    """p50, p95, p99 and max in seconds over all operations that have a latency; empty if there are none."""
+    taken = sorted(r.latency for r in requests_of(operations) if _has_latency(r))
     return {name: quantile(taken, share) for name, share in QUANTILES} if taken else {}

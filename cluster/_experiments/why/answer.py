@@ -88,6 +88,8 @@ class Answer:
     differences: tuple[Difference, ...] = ()
     roots: tuple[Root, ...] = ()
     in_force: tuple[str, ...] = ()
+    as_of: float | None = field(default=None, compare=False)
+    """The time of the state that the headline describes, if that is before the end of the record."""
 
 
 class Reaction(NamedTuple):

@@ -66,6 +66,8 @@ class Explainer:
             return answer_of(subject, self._own_state(subject, when), self._evidence.machines)
         subject = self._find(subject)
         answer = answer_of(subject, self._state(subject, when), self._evidence.machines)
+        if when < self._evidence.now:
+            answer = replace(answer, as_of=when)
         others = (fault for fault in touching(self._indexes, subject, when) if fault.id not in answer.faults)
         return replace(answer, in_force=tuple(fault.text for fault in others))
 

@@ -40,6 +40,7 @@ def other_faults(answer: Answer) -> str:
 
 def as_data(answer: Answer) -> dict[str, Any]:
     data: dict[str, Any] = _plain(asdict(answer))
+    del data["as_of"]  # the caller has given that time
     return data
 
 

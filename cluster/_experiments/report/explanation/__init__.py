@@ -120,4 +120,6 @@ def _with_chain(sections: Iterable[Section], chain: Answer) -> list[str]:
     shown = {headline, *map(as_sentence, most_telling(chain.steps))}
     rest = [replace(part, sentences=tuple(s for s in part.sentences if s not in shown)) for part in sections]
     rest = [part for part in rest if part.sentences or part.logs]
+    if chain.as_of is not None:
+        headline += f" That was the state at {chain.as_of:.1f} s."
     return [*as_lines(rest), f"Why: {headline} These times count from {chain.steps[0].time:.1f} s.", *steps]

@@ -50,3 +50,10 @@ def test_without_answers_there_are_no_percentiles() -> None:
     assert overall([operation(0.0, outcome="fail")]) == {}
     assert series([], 1.0).rates["ok"] == [0.0] * len(series([], 1.0).times)
     assert set(overall([operation(0.0)])) == {"p50", "p95", "p99", "max"}
+
+
+def test_a_computed_request_that_took_no_time_has_no_latency() -> None:
+    computed, sent = (Operation("c", 0, "read", "http/web", None, 1.0, end, "ok", 200) for end in (1.0, 1.5))
+    assert overall([computed]) == {}
+    assert overall([computed, computed, sent])["p50"] == 0.5
+    assert set(series([computed], 2.0).latency["max"]) == {None}

@@ -84,5 +84,6 @@ def test_a_failed_condition_names_its_recorded_cause_and_no_harmless_fault():
 def test_an_outage_ends_with_the_chain_that_took_its_endpoint():
     lines = explanation_lines(shop(), FAILED)
     (start,) = (number for number, line in enumerate(lines) if line.startswith("Why: db-"))
+    assert "That was the state at " in lines[start]
     assert "isolate" in lines[start + 1]
     assert any("saw no renewal of worker-1's Lease" in line for line in lines[start:])
