@@ -363,6 +363,8 @@ class Scenario:
     """Whether it refuses to run unless every other image that it names has been loaded or pulled."""
     own_images: tuple[str, ...] = ()
     """Names of built-in images, such as nginx, under which the user has an image of their own. No file states them."""
+    object_places: tuple[tuple[Mapping[str, Any], str], ...] = field(default=(), compare=False, repr=False)
+    """Each object that was read from a manifest, with its place there."""
     nemesis: Nemesis | None = None
     folder: str = field(default="", compare=False)
     """The absolute path of the folder in which its programs run, or "" for the current one."""

@@ -67,7 +67,9 @@ def fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for place, obj in _objects(scenario):
         kind = str(obj.get("kind"))
         title = f"{kind} {dict_or_empty(obj.get('metadata')).get('name')}"
-        yield from ((place, f"{title}: {text}") for text in own_metadata.ignored_in(kind, obj))
+        for text in own_metadata.ignored_in(kind, obj):
+            in_manifests = (there for read, there in scenario.object_places if read == obj)
+            yield next(in_manifests, place), f"{title}: {text}"
 
 
 def _objects(scenario: Scenario) -> Iterator[tuple[str, Object]]:

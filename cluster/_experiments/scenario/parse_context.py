@@ -76,6 +76,8 @@ class ParseContext:
     gateway_objects: list[YamlPart] = field(default_factory=list)
     federation_objects: list[tuple[str, str, YamlPart]] = field(default_factory=list)
     """The kind of each object that only a federation serves, the member that it is for, and its part."""
+    object_places: list[tuple[Mapping[str, Any], str]] = field(default_factory=list)
+    """Each object of a manifest, with its place there."""
     cluster: str = ""
     """The member of a federation that the entry or workload being read names."""
 
@@ -99,7 +101,10 @@ class ParseContext:
                 objects: tuple[Mapping[str, Any], ...] = (_object(part),)
             else:
                 texts = self._folder_of_manifests(part) or [self.manifest(part)]
-                objects = tuple(obj for each in texts for obj in expand_lists(yaml_source.compose_manifest(*each)))
+                documents = (document for each in texts for document in yaml_source.compose_manifest(*each))
+                placed = [(obj, document.place) for document in documents for obj in expand_lists([document])]
+                self.object_places += placed
+                objects = tuple(obj for obj, _ in placed)
             for each in objects:
                 stated_use.check_object(each)
             if any(map(gateway_kind, objects)):

@@ -99,7 +99,8 @@ def _read(
     text: str, place: str, folder: str | Path | None, known: CheckSchemas | None, addons: tuple[str, ...]
 ) -> Scenario:
     reading = ParseContext(place, None if folder is None else Path(folder), known)
-    return replace(_read_part(yaml_source.compose(text, place), reading, addons), text=text)
+    scenario = _read_part(yaml_source.compose(text, place), reading, addons)
+    return replace(scenario, text=text, object_places=tuple(reading.object_places))
 
 
 def _read_part(part: YamlPart, reading: ParseContext, addons: tuple[str, ...]) -> Scenario:

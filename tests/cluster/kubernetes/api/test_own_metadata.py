@@ -64,3 +64,11 @@ def test_a_scenario_warns_of_its_own_objects_and_of_those_that_it_applies(tmp_pa
     warnings = capsys.readouterr().err
     for name in "ab":
         assert f"Service {name}: metadata.annotations[capstan.dev/schedular]: it is ignored" in warnings
+
+
+def test_the_warning_of_a_scenario_names_the_manifest_and_its_line(tmp_path, capsys):
+    service = "apiVersion: v1\nkind: Service\nmetadata: {name: %s}\nspec: {ports: [{port: 80}]}\n"
+    (tmp_path / "m.yaml").write_text(service % "a" + "---\n" + service % "b, annotations: {capstan.dev/x: y1}")
+    (tmp_path / "s.yaml").write_text("capstan: 1\ncluster: {objects: [m.yaml]}\nchecks: [daemonset-coverage]\n")
+    runs.warn_of_ignored_fields(runs.load_scenario(str(tmp_path / "s.yaml"))[0])
+    assert "m.yaml:6: Service b: " in capsys.readouterr().err
