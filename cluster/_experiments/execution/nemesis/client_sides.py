@@ -6,7 +6,8 @@ bridges and cuts of one direction need no cases of their own.
 
     clients of pods    All are beside the side of `rest`. Without that, they are beside the side with most of the pods
                        that they ask, if sides are pods, and else beside the side with most workers. The data path
-                       knows them all as OUTSIDE.
+                       knows them all as OUTSIDE. With `web | db` and clients of both, each is beside its own Service,
+                       so OUTSIDE loses neither.
     clients of the     Each is beside the member or apiserver that it asks first, so that a workload is dealt out over
     store or the API   the sides. One that stayed with the majority could find no stale read and no second leader.
 
@@ -21,13 +22,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 
 from cluster._base.cluster_names import cluster_of, in_world, seen_from, split
 from cluster._experiments.execution.context import UnplacedClient
 from cluster._experiments.execution.nemesis.action import ActionContext
 from cluster._experiments.history.effects import Names
 from cluster._experiments.history.fault_record import ClientPlace
-from cluster._experiments.scenario.model import Workload
 from cluster._kubernetes.api.meta import key_of, labels_of
 from cluster._world.faults import OUTSIDE, POD, Link, Rule
 
@@ -77,16 +78,40 @@ async def _place_outside(
         cut.places += [ClientPlace(client.name, None, "", "own client") for client in clients]
         return
     viewer = act.context.cluster
-    own = {name for group in groups for name in group if cluster_of(in_world(viewer, name)) == cluster}
-    sides = [tuple(name for name in group if name in own) for group in groups]
+    own = {name for name in chain(*groups) if cluster_of(in_world(viewer, name)) == cluster}
+    sides = _restricted(groups, own)
     has_pods = any(name.startswith(POD) for name in own)
-    asked = await _pods_asked(act, [client.workload for client in clients]) if has_pods else set()
+    pods_of = await _pods_asked(act, clients) if has_pods else {}
+    undivided = _sides_of_undivided(sides, pods_of)
+    asked = _deciding_pods(pods_of, undivided, own)
     if (chosen := _side_of_outside(sides, rest, asked)) is None:
         return
     side, reason = chosen
+    apart = {client: other for client, other in undivided.items() if reason == "pods" and other != side}
+    spared = set(chain(*map(pods_of.__getitem__, apart)))
     master_nodes = act.context.hub.in_cluster(cluster).spec.master_nodes
-    cut.rules = _covering_outside(cut.rules, sides, side, asked, master_nodes=master_nodes)
-    cut.places += [ClientPlace(client.name, side, OUTSIDE, reason) for client in clients]
+    cut.rules = _covering_outside(cut.rules, _restricted(sides, own - spared), side, asked, master_nodes=master_nodes)
+    cut.places += [ClientPlace(client.name, apart.get(client.name, side), OUTSIDE, reason) for client in clients]
+
+
+def _restricted(sides: Sequence[Names], names: Collection[str]) -> list[Names]:
+    return [tuple(name for name in side if name in names) for side in sides]
+
+
+def _deciding_pods(pods_of: Mapping[str, set[str]], undivided: Collection[str], own: set[str]) -> set[str]:
+    """Returns the pods that decide the side. Divided Services go first, as other clients can stay with their pods."""
+    divided = set(chain(*(pods for client, pods in pods_of.items() if client not in undivided)))
+    return divided & own or set(chain(*pods_of.values()))
+
+
+def _sides_of_undivided(sides: Sequence[Names], pods_of: Mapping[str, set[str]]) -> dict[str, int]:
+    """Returns the side of each client whose Service has pods on only one."""
+    found = {}
+    for client, pods in pods_of.items():
+        numbers = [number for number, side in enumerate(sides) if not pods.isdisjoint(side)]
+        if len(numbers) == 1:
+            found[client] = numbers[0]
+    return found
 
 
 def _side_of_outside(sides: Sequence[Names], rest: int | None, asked: set[str]) -> tuple[int, str] | None:
@@ -140,18 +165,19 @@ def _with_outside(rule: Rule, beside: str, own: Collection[str], serving: Collec
     yield marked
 
 
-async def _pods_asked(act: ActionContext, workloads: Sequence[Workload]) -> set[str]:
-    """Returns the pods behind the Services to which the clients of these workloads connect, as rules name them."""
+async def _pods_asked(act: ActionContext, clients: Sequence[UnplacedClient]) -> dict[str, set[str]]:
+    """Returns for each client the pods behind the Service to which it connects, as rules name them."""
     from cluster._experiments.execution.workloads.services import dialled_service  # a slow import that commands avoid
 
-    found: set[str] = set()
-    for namespace, name in {dialled_service(workload) for workload in workloads if workload.asks_service}:
+    service_of = {client.name: dialled_service(client.workload) for client in clients if client.workload.asks_service}
+    found: dict[tuple[str, str], set[str]] = {}
+    for namespace, name in set(service_of.values()):
         await act.observer.load("Service")
         service = act.observer.object("Service", name, namespace) or {}
         if selector := service.get("spec", {}).get("selector"):
             pods = act.observer.objects("Pod", namespace)
-            found.update(POD + key_of(pod) for pod in pods if selector.items() <= labels_of(pod).items())
-    return found
+            found[namespace, name] = {POD + key_of(pod) for pod in pods if selector.items() <= labels_of(pod).items()}
+    return {client: found[service] for client, service in service_of.items() if service in found}
 
 
 def _is_worker(name: str) -> bool:

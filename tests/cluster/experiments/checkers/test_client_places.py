@@ -1,12 +1,14 @@
 """Every client has a side in each partition, and no experiment is green in silence if its requests missed the cut."""
 
 import json
+import re
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from cluster._base.errors import UsageError
+from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution import run_directory
 from cluster._experiments.report import verdict as verdict_data
@@ -95,6 +97,22 @@ def test_the_network_keeps_clients_from_the_other_sides(fault, unreached):
     hit = {link.dst.rpartition("/")[2] for link in run.strikes[0].links if link.hit and link.src == "outside"}
     assert hit == set(unreached.split()) if unreached else len(hit) == 1
     assert verdict.places.rules
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fault", "failing"),
+    [("pods:app=web | pods:app=solo", set()), ("pod:web-0, pod:solo-0 | pod:web-1", {"web"})],
+)
+def test_a_cut_between_pods_leaves_an_undivided_service_its_clients(fault, failing):
+    asking = [
+        {"type": "http", "name": name, "rate": 10, "timeout": "200ms", "options": {"service": name}}
+        for name in ("web", "solo")
+    ]
+    text = re.sub(r"(?m)^workload: .*", f"workloads: {json.dumps(asking)}", experiment(cut(fault)))
+    run, _ = play(load(text), 0)
+    during = [operation for operation in run.operations if operation.start < run.strikes[0].until]
+    assert {workload_of(operation) for operation in during if operation.outcome != "ok"} == failing
 
 
 @pytest.mark.slow
