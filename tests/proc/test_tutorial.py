@@ -105,7 +105,9 @@ def test_the_shop_fails_for_the_reason_on_the_page_and_holds_after_the_mend(tmp_
             scenario.write_text(re.sub(r"within: \d+s", "within: 100s", scenario.read_text()))
     assert re.findall(r"^(VIOLATED|HOLDS|DOWN) ", reader.printed, re.MULTILINE) == ["VIOLATED", "HOLDS", "DOWN"]
     # The page says that the green run does not answer every request.
-    assert float(re.findall(r"^  customers: ([\d.]+)% of", reader.printed, re.MULTILINE)[-1]) < 99
+    green = " ".join(reader.printed.partition("\nHOLDS ")[2].split())
+    answered, asked = re.search(r"answers to (\d+) of (\d+) requests", green).groups()
+    assert int(answered) < 0.99 * int(asked)
 
 
 @pytest.mark.soak
