@@ -23,8 +23,9 @@ Ground = Literal[_OfCheck, "work", "control", ""]
 Stake = Literal["writes", "operations"]
 """What a fault must have put at risk for a check of data: acknowledged writes that are to be kept, or the order of
 the operations during and after it."""
-Succession = Literal["eviction", "takeover", "election"]
-"""How a successor gets the place of a lost pod, of the holder of a Lease, or of the store's leader."""
+Succession = Literal["lost node", "eviction", "takeover", "election"]
+"""What follows a loss: a node is marked as lost, or a successor gets the place of a pod, of the holder of a Lease, or
+of the store's leader."""
 STORE, CLUSTER = "Capstan's store", "the cluster"
 COULD_NOT_START = "could not start"
 
@@ -225,6 +226,8 @@ class Risk:
     """The faults that may have left a part of a write, if the power was cut."""
     recorded_removals: int | None = None
     """The renames and removals of files in the records of crash states."""
+    changes: int | None = None
+    """The changes of the timeline that reached the pods, if the run has no faults. They take the place of those."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -198,8 +198,9 @@ class Exposure:
         writes = [o for o in operations if is_acknowledged_write(o)]
         taken = sum(o.end < until for o in writes) if writes else None
         later = sum(span_of(o)[1] > since for o in operations)
+        changes = None if hitting(self._run) else len(self.hazards)
         if not self._knows_pods:
-            return Risk(taken, later, unsynced_bytes=self._unsynced_bytes())
+            return Risk(taken, later, unsynced_bytes=self._unsynced_bytes(), changes=changes)
         struck = {name for hazard in self._blamed for name in hazard.pods}
         members = self._application.members if self._application else ()
         return Risk(
@@ -223,6 +224,7 @@ class Exposure:
             overlapping_faults=_overlapping(hazards),
             tearing_faults=self._tearing_faults(),
             recorded_removals=self._recorded_removals(),
+            changes=changes,
         )
 
     def _served_before_last(self, hazards: Sequence[Hazard], pods: Iterable[SeenPod]) -> frozenset[str]:

@@ -2,7 +2,8 @@
 
 Some checks can hardly fail until a successor takes the place of what was lost: a second pod of one name needs the
 eviction of the first, and a second leader needs an election. A cut of 6 s evicts no pod, so such a check is ok whatever
-the cluster would do afterwards. A scenario with `tests` has said what it is about, and `work/` judges that instead.
+the cluster would do afterwards. A cut that ends within the node's grace period shows nothing of a DaemonSet either.
+A scenario with `tests` has said what it is about, and `work/` judges that instead.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from cluster._experiments.checkers.object_checks import observer_events
 from cluster._experiments.checkers.work.timers import WAITS, longest_node_loss
 from cluster._experiments.history.effects import NOT_RUNNING
 from cluster._experiments.history.run import InjectedFault, Run
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, views
 
 _OF_LEADERS = {
     "election": (("store",), "elections", "the store could have elected another leader"),
@@ -33,6 +34,9 @@ def gaps(run: Run, check: str, succession: Succession) -> Iterator[Gap]:
     faults = [fault for fault in hitting(run) if fault.did("cut", *NOT_RUNNING)]
     if not faults or run.meta.tests or run.members:
         return
+    if succession == "lost node":
+        yield from _without_lost_node(run)
+        return
     if succession == "eviction":
         yield from _without_eviction(run, check)
         return
@@ -40,6 +44,25 @@ def gaps(run: Run, check: str, succession: Succession) -> Iterator[Gap]:
     for role in roles:
         if needed := _unexpired_timeout(run, role, faults):
             yield _too_short(mechanism, event, needed)
+
+
+def _without_lost_node(run: Run) -> Iterator[Gap]:
+    """Yields a gap if the run had only cuts, and all were too short to be noticed.
+
+    Any other fault, such as a short reboot, and any change gives the controllers work without a lost node."""
+    faults = hitting(run)
+    if not all(fault.did("cut") for fault in faults) or any(each.role == "change" for each in run.moments):
+        return
+    if _has_lost_a_node(run, since=min(fault.since for fault in faults)):
+        return
+    _, needed = predict_steps(timing_of(run))["detected"]
+    if 0 < longest_node_loss(run) < needed:
+        yield _too_short("node-grace", WAITS["node-grace"].event, needed)
+
+
+def _has_lost_a_node(run: Run, since: float) -> bool:
+    later = (event.object for event in observer_events(run, "Node") if event.time >= since)
+    return not all(map(views.node_ready, later))
 
 
 def _without_eviction(run: Run, check: str) -> Iterator[Gap]:

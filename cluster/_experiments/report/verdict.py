@@ -116,14 +116,15 @@ def exposure(verdict: Verdict) -> str:
 
 
 def at_risk(risk: Risk | None) -> str:
-    """Returns a sentence for each of the main counts of what the faults could have harmed, or "" for None."""
+    """Returns a sentence for each of the main counts of what was at risk, or "" for None."""
     if risk is None:
         return ""
+    cause = "change" if risk.changes else "fault"
     sentences = (
-        ("The clients made {} during or after the faults.", risk.operations, "operation"),
-        ("{} had been acknowledged when the last fault ended.", risk.writes, "write"),
+        (f"The clients made {{}} during or after the {cause}s.", risk.operations, "operation"),
+        (f"{{}} had been acknowledged when the last {cause} ended.", risk.writes, "write"),
         ("The clients reached {}.", risk.pods_read, "pod"),
-        ("The faults struck {} that served clients.", risk.struck_serving_clients, "pod"),
+        (f"The {cause}s struck {{}} that served clients.", risk.struck_serving_clients, "pod"),
         ("The simulator started {} whose manifest has no probe or start time.", risk.simulated_starts, "pod"),
     )
     known = [text.format(counted(count, noun)) for text, count, noun in sentences if count is not None]

@@ -241,6 +241,6 @@ CHECKS: Mapping[str, Check] = {
                 "duration", "time that a missing pod may take after the last change", 8.0, grows_with=timers.SETTLED
             )
         },
-        needs=Needs(kinds=("Pod", "Node", "DaemonSet"), quiet=True, daemonsets="always"),
+        needs=Needs(kinds=("Pod", "Node", "DaemonSet"), quiet=True, daemonsets="always", after="lost node"),
     ),
 }

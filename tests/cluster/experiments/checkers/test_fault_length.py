@@ -31,6 +31,14 @@ def test_a_wait_that_has_only_begun_is_a_gap(application, mechanism, short, long
         assert too_short(play(given, 0)[1]) == expected
 
 
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [(cut(0.5), ["node-grace"]), (cut(3.5), []), ({"poweroff": "worker-1", "for": 0.5, "blocking": True}, [])],
+)
+def test_a_daemonset_is_not_tested_by_a_cut_that_goes_unnoticed(fault, expected):
+    assert too_short(play(scenario([AGENT], [fault], ["daemonset-coverage"]), 0)[1]) == expected
+
+
 def test_a_quorum_has_to_be_missed_for_an_election_timeout():
     for seconds, expected in ((0.1, ["quorums"]), (3, [])):
         timeline = [{"partition": "master-0 | master-1 | master-2", "for": seconds, "blocking": True}]

@@ -140,7 +140,10 @@ def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
 def test_a_rollout_risks_the_writes_before_the_last_pod_went(gone, outcome):
     change = TimelineEvent(2, "set the image", "f:1", role="change", objects=(("StatefulSet", "default/db"),))
     events = [*(seen(0, "ADDED", each) for each in PODS), seen(gone, "DELETED", PODS[0])]
-    assert judge("set", moments=[change], events=events).outcome == outcome
+    verdict = judge("set", moments=[change], events=events)
+    assert verdict.outcome == outcome
+    assert ("The changes struck 1 pod" in at_risk(verdict.risk)) == (outcome == "holds")
+    assert "fault" not in at_risk(verdict.risk)
 
 
 @pytest.mark.parametrize("struck", [(), (strike("kill", 2, 3, "kubelet-0"),)])

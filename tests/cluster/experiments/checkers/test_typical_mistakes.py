@@ -204,3 +204,4 @@ def test_a_rollout_after_the_healing_is_named_and_its_pods_are_not_blamed_on_the
     assert (verdict.risk.struck_serving_clients, verdict.risk.spared_serving) == (1, 2)
     assert "came after the cut had ended" in text
     assert "came after the cut had ended" in summary(case, verdict)
+    assert "The faults struck 1 pod" in summary(case, verdict)
