@@ -164,6 +164,12 @@ def percent(field, value):
             0,
             {"maxSurge": 0, "maxUnavailable": "50%"},
         ),
+        (
+            "daemon-surge-host-port",
+            agent(updateStrategy=percent("maxSurge", "100%")),
+            0,
+            {"maxSurge": 0, "maxUnavailable": 2},
+        ),
     ],
 )
 def test_a_patched_strategy_is_valid_and_allows_two_nodes(cause, made, nodes, spec):

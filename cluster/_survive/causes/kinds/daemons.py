@@ -74,6 +74,16 @@ def _for_two_nodes(limit: int | str, nodes: int) -> int | str:
     return f"{max(int(limit.rstrip('%')), min(100, 5 * (20 // nodes + 1)))}%"
 
 
+def _instead_of_a_surge(it: Subject) -> int | str:
+    """Returns the maxUnavailable that replaces a maxSurge. With 1, the next lost node would stop the rollout again."""
+    nodes = it.setup.stage.workers
+    if nodes <= 2:
+        return 1
+    if 2 * daemons.surge_of(it.workload, nodes) > nodes:
+        return 2  # a surge of 100% takes no pod away, but the same maxUnavailable would take all at once
+    return _for_two_nodes(_rolling(it)["maxSurge"], nodes)
+
+
 class Quota(DaemonKind):
     key = "daemon-quota"
     category = "risk"
@@ -168,9 +178,8 @@ class SurgeNeedsHostPort(DaemonKind):
         daemon = case.workload
         if daemon.ref.kind != daemons.DAEMON_SET or case.fault.progress != "rollout":
             return False
-        return bool(daemons.surge_of(daemon, 1) and daemons.host_ports(daemon)) and case.is_stuck_for(
-            "FailedScheduling"
-        )
+        clashes = bool(daemons.surge_of(daemon, 1) and daemons.host_ports(daemon))
+        return clashes and case.is_stuck_for("FailedScheduling")
 
     def account(self, it: Subject) -> Account:
         port = daemons.host_ports(it.workload)[0][2]
@@ -180,9 +189,7 @@ class SurgeNeedsHostPort(DaemonKind):
         return Account(sentence, it.ref, f"{_ROLLING}.maxSurge")
 
     def mend(self, it: Subject) -> Mend:
-        nodes = it.setup.stage.workers
-        # With 1, the next lost node would stop the rollout again.
-        limit = _for_two_nodes(_rolling(it)["maxSurge"], nodes) if nodes > 2 else 1
+        limit = _instead_of_a_surge(it)
         advice = f"Let the old pod end first, with maxSurge 0 and maxUnavailable {limit}."
         patch = it.patch({"updateStrategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": limit}}})
         drawback = "Without maxSurge, each node lacks the pod in a rollout until its new one is ready."
