@@ -119,7 +119,8 @@ def _kind_of_loss(answer: Answer, cut: CutResult, service: str, got: Availabilit
 
 def _dependants(lost: set[str], needs: Mapping[str, Sequence[str]]) -> Iterator[str]:
     if callers := _callers_of(lost, needs):
-        needed = listed(distinct(each for name in callers for each in needs[name] if each in lost))
+        called = distinct(service for name in callers for service in needs[name])
+        needed = listed([service for service in called if service in lost])
         yield f"{_verb(callers, 'depends', 'depend')} on {needed}, and may fail meanwhile too."
 
 
@@ -149,7 +150,8 @@ def _least_share(got: Availability) -> float:
 
 def _behind_the_cuts(answer: Answer) -> Iterator[str]:
     sides = [cut.sides[MINORITY] for cut in answer.made]
-    failing = distinct(name for side in sides for name, got in side.services.items() if got.final_share < 1)
+    asked = (pair for side in sides for pair in side.services.items())
+    failing = distinct(name for name, got in asked if got.final_share < 1)
     is_frozen = all(map(_is_frozen, sides))
     if failing and is_frozen:
         yield f"Behind a cut, nothing can be changed, and requests to {listed(failing)} keep failing."
@@ -301,11 +303,13 @@ def _twice(cut: CutResult) -> Iterator[str]:
     if spans := [fate.twice for fate in cut.doubled if fate.twice]:
         running = _verb([fate.name for fate in cut.doubled], "runs", "run")
         since, ends = duration(min(span.since for span in spans)), [span.until for span in spans]
+        last = max(filter(None, ends), default=0.0)
         if None in ends:
             yield f"{running} twice after {since}, and the old pod outlives the run."
+        elif last < cut.seconds:  # a Job's pod can finish behind the cut
+            yield f"{running} twice after {since}, until the old pod ends {duration(last)} into the cut."
         else:
-            later = duration(max(filter(None, ends)) - cut.seconds)
-            yield f"{running} twice after {since}, until {later} after the healing."
+            yield f"{running} twice after {since}, until {duration(last - cut.seconds)} after the healing."
     if surplus := [fate for fate in cut.workloads.values() if fate.twice and not fate.runs_once]:
         yield f"Old pods of {_names(surplus)} run on beside their replacements."
 

@@ -217,11 +217,9 @@ class Comparison:
         if not old.cells:
             return old.cause != ServiceIsGone.key
         if any(name in self._baseline.daemon_sets.values() for name in old.harmed):
-            rows = self._survival.nodes.table.items()
-            cells = {
-                (fault, self.earlier_name(name)) for fault, row in rows for name in row if row[name].harm is not None
-            }
-            return old.cells <= cells
+            cells = self._survival.nodes.cells
+            measured = {(fault, self.earlier_name(name)) for fault, name, cell in cells if cell.harm is not None}
+            return old.cells <= measured
         tried = (*self._survival.table, *self._survival.untried)
         return any(fault in tried and service not in self.unasked for fault, service in old.cells)
 

@@ -185,6 +185,11 @@ class Nodes:
     table: Mapping[str, Mapping[str, Cell]] = field(default_factory=dict)
     untried: Mapping[str, str] = field(default_factory=dict)
 
+    @property
+    def cells(self) -> list[tuple[str, str, Cell]]:
+        """Each cell of the table, after its fault and its DaemonSet."""
+        return [(fault, name, cell) for fault, row in self.table.items() for name, cell in row.items()]
+
 
 @dataclass(frozen=True, slots=True)
 class Survival:
@@ -277,7 +282,10 @@ class Survival:
         """Returns whether the runs have shown what each fault does to these Services, or without any to all.
 
         Only then may a sentence say that something did not happen."""
-        cells = [row[name] for _, row in self.rows for name in services or row if name in row]
+        cells: list[Cell] = []
+        for _, row in self.rows:
+            names = services or row
+            cells += [row[name] for name in names if name in row]
         return any(cell.harm is not None for cell in cells) and not any(cell.problem for cell in cells)
 
     @property

@@ -110,6 +110,15 @@ def test_the_status_is_0_only_if_all_was_seen_and_nothing_was_lost():
     assert answer_with(cuts=()).status == 2
 
 
+@pytest.mark.parametrize(
+    ("until", "said"),
+    [(80, "until the old pod ends 80 s into the cut"), (110, "until 10 s after the healing"), (None, "outlives")],
+)
+def test_the_end_of_running_twice_is_the_one_that_was_seen(until, said):
+    [made] = answer_with(fate=Fate("web", ("worker-0",), 1, True, "replaced", 60, 65, Span(63, until))).cuts
+    assert said in sentences.rows(made)["Twice"]
+
+
 SHORT = Fate("web", ("worker-0",), 1, True, "not-evicted", is_cut_short=True)
 DOWN = Availability("down", 0, 0, None, 100, (Phase(0, 100, 0), Phase(100, 110, 1)))
 

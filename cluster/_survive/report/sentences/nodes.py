@@ -11,7 +11,7 @@ from cluster._survive.trials.grounds import NODES
 
 
 def that_went_down(survival: Survival) -> list[str]:
-    return distinct(name for row in survival.nodes.table.values() for name in row if row[name].outcome == "down")
+    return distinct(name for _, name, cell in survival.nodes.cells if cell.outcome == "down")
 
 
 def harm_sentences(survival: Survival) -> Iterator[str]:
@@ -25,20 +25,20 @@ def harm_sentences(survival: Survival) -> Iterator[str]:
         under = f"{faults} of {tried}" if len(table) > 1 else "the one fault tried"
         yield f"Nodes were left without {_named(down)} under {under}."
     elif survival.is_known(*survival.nodes.daemon_sets):
-        names = _named(distinct(name for row in table.values() for name in row if row[name].harm is not None))
-        yield from _lack_sentences(survival, names)
+        yield from _lack_sentences(survival)
     yield from _stall_sentences(survival)
 
 
-def _lack_sentences(survival: Survival, names: str) -> Iterator[str]:
+def _lack_sentences(survival: Survival) -> Iterator[str]:
     """Says what was seen if no DaemonSet went down. Only two faults can then leave a node without its pod."""
-    cells = ((fault, cell.harm) for fault, row in survival.nodes.table.items() for cell in row.values())
-    lacks = [(fault, harm) for fault, harm in cells if harm and harm.nodes]
+    harms = [(fault, name, cell.harm) for fault, name, cell in survival.nodes.cells if cell.harm is not None]
+    lacks = [(fault, name, harm) for fault, name, harm in harms if harm.nodes]
     if not lacks:
-        yield f"No node lacked {names}."
-    if gaps := [harm.seconds for _, harm in lacks if harm.recovered]:
-        yield f"Nodes lacked {names} for up to {duration(max(gaps))} while a pod started."
-    lasting = [(fault, harm.nodes) for fault, harm in lacks if not harm.recovered]
+        yield f"No node lacked {_named(distinct(name for _, name, _ in harms))}."
+    if passing := [(name, harm.seconds) for _, name, harm in lacks if harm.recovered]:
+        names, longest = distinct(name for name, _ in passing), max(seconds for _, seconds in passing)
+        yield f"Nodes lacked {_named(names)} for up to {duration(longest)} while a pod started."
+    lasting = [(fault, harm.nodes) for fault, _, harm in lacks if not harm.recovered]
     if taken := [count for fault, count in lasting if fault == BROKEN_ROLLOUT]:
         yield f"A broken version took {counted(max(taken), 'node')} before its rollout stopped."
     if any(fault == PRESSURE for fault, _ in lasting):
@@ -68,7 +68,7 @@ def _named(titles: list[str]) -> str:
 
 
 def legend(survival: Survival) -> str:
-    cells = [cell for row in survival.nodes.table.values() for cell in row.values()]
+    cells = [cell for _, _, cell in survival.nodes.cells]
     if not cells:
         return ""
     sentences = ["A cell says how many nodes lacked the ready pod, and for how long."]
