@@ -2,6 +2,10 @@
 
 A run has a *checkpoint* after its steady state, and one after each entry of its warm-up. No client has started by then,
 so it can go on as any scenario with the same beginning. It gives the run that `simulate` gives, without the digest.
+
+A scenario with `shared_entries` has a last checkpoint after those entries of its timeline. There it can go on as any
+scenario that also has the same workloads and the same shared entries. Say that three scenarios begin with the same cut
+and a wait of 30 s, and then differ. The boot, the cut and the wait are simulated once, and only the rest three times.
 """
 
 from __future__ import annotations
@@ -60,13 +64,20 @@ def simulate_branch(first: Scenario, checkpoint: Callable[[], Scenario]) -> Run:
 def _check_alike(one: Scenario, other: Scenario, warmed: int) -> None:
     # An inspector of the store follows the timeline and the checks of its own scenario from the boot on.
     is_inspected = any(inspection.users(one)) or any(inspection.users(other))
-    if is_inspected or _beginning(one, warmed) != _beginning(other, warmed):
+    is_alike = _beginning(one, warmed) == _beginning(other, warmed)
+    if warmed > len(one.warm_up):
+        is_alike = is_alike and _shared_part(one) == _shared_part(other)
+    if is_inspected or not is_alike:
         raise UsageError(f"{other.name} does not begin as {one.name} does", place=other.place)
+
+
+def _shared_part(scenario: Scenario) -> tuple[object, ...]:
+    return scenario.workloads, scenario.timeline[: scenario.shared_entries]
 
 
 def _beginning(scenario: Scenario, warmed: int) -> tuple[Scenario, bool]:
     """Returns all that a run depends on until so many entries of its warm-up are over."""
     unnamed = replace(scenario, name="", title="", text="", warm_up=scenario.warm_up[:warmed])
-    unnamed = replace(unnamed, awaits_recovery=True)
+    unnamed = replace(unnamed, awaits_recovery=True, shared_entries=0)
     is_asked = any(workload.asks_service for workload in scenario.workloads)
     return replace(unnamed, workloads=(), timeline=(), seconds=0.0, settle=0.0, checks=()), is_asked

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
 from functools import partial
@@ -74,13 +75,13 @@ class Runner:
             lambda: world.time() - self._began, lambda at, line: on_progress(at, self.secrets.in_text(line))
         )
         self.context = RunContext(world, scenario, spec, environment, seed, self.log)
-        self.context.deadline = self._began + _estimated_duration(scenario) + MARGIN
+        self.context.deadline = self._began + _time_allowed(scenario)
         self._observer = Observer(self.context)
         self.workloads = WorkloadRunner(self.context, self._observer)
         self._pod_clients = PodClients(self._observer)
         self._timeline = Timeline(self.context, self._observer)
         self.at_checkpoint: Callable[[], None] = lambda: None
-        """It is called after the steady state and after each entry of the warm-up, and may call `continue_as`."""
+        """It is called at each checkpoint (branching.py), and may call `continue_as`."""
         self._machines: dict[Address, str] = {}
         self._complete = False
         self._before_states: Run | None = None
@@ -125,8 +126,9 @@ class Runner:
         self.secrets = known_secrets.of_scenario(scenario)
         for context in self.context.clusters():
             context.scenario = replace(scenario, shape=context.scenario.shape)
-            context.deadline = self._began + _estimated_duration(scenario) + MARGIN
-        self.workloads = WorkloadRunner(self.context, self._observer)
+            context.deadline = self._began + _time_allowed(scenario)
+        if "timeline" not in self.log.phases:  # later the clients run, and both scenarios have the same
+            self.workloads = WorkloadRunner(self.context, self._observer)
         cluster_setup.check_supported(scenario, self.context.environment.name, self.context.environment.spec)
 
     async def _warm_up(self) -> None:
@@ -141,7 +143,7 @@ class Runner:
         self._timeline.before_first_fault = self.workloads.await_first_answers
         if not self.scenario.disabled:  # a control run has to reach its faults, also after an await has failed
             self._timeline.abort = self.workloads.abort
-        await self.workloads.unless_aborted(self._timeline.run())
+        await self.workloads.unless_aborted(self._timeline.run(self.at_checkpoint))
 
     async def _try_states(self) -> None:
         """The run is built first, so that its time and its journal end before the pods recover again and again."""
@@ -207,12 +209,14 @@ class Runner:
         self.log.start_phase("healing")
         await self._timeline.undo_all()
         await cluster_setup.restore_cluster(self.context)
+        if not self.scenario.awaits_recovery:
+            return
         await cluster_setup.wait_for_stalled_members(self.context)
         if self.context.inspector is not None:
             from cluster._experiments.execution.inspection.recovery import recover
 
             await recover(self.context, self.context.inspector)
-        if self.log.problem or not self.scenario.awaits_recovery:
+        if self.log.problem:
             return
         try:
             await cluster_setup.wait_ready(self.context, self._observer)
@@ -279,7 +283,8 @@ class Runner:
         self.log.start_phase("")
         pods = {each.cluster: each.log.events.with_keys(("Pod",)) for each in self.context.clusters()}
         await self.log.traffic.collect(self.context.environment.folders, self.log.now, pods)
-        await self._keep_container_logs()
+        if self.scenario.awaits_recovery:  # a kubelet behind a healed cut may answer only after seconds
+            await self._keep_container_logs()
         await known_secrets.add_those_of_cluster(self.secrets, self.context, self._observer)
         if self.context.environment.spec is not None:
             try:
@@ -487,6 +492,12 @@ def run_to_end(world: SimWorld, runner: Runner) -> None:
 
 def _relative(record: Record, began: float) -> Record:
     return (record[0] - began, *record[1:])
+
+
+def _time_allowed(scenario: Scenario) -> float:
+    if scenario.shared_entries:
+        return math.inf  # their faults must not expire if the run goes on as a longer scenario
+    return _estimated_duration(scenario) + MARGIN
 
 
 def _estimated_duration(scenario: Scenario) -> float:

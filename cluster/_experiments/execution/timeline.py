@@ -86,12 +86,20 @@ class Timeline:
             self.observer, (step.args["condition"] for step in awaits if not _expects_never(step))
         )
 
-    async def run(self) -> None:
+    async def run(self, at_checkpoint: Callable[[], None] = lambda: None) -> None:
         """Carry out all entries. Returns when the last has ended, and not before the scenario's `seconds` are over. An
-        action that fails is logged with its error, and the timeline goes on."""
+        action that fails is logged with its error, and the timeline goes on.
+
+        `at_checkpoint` is called after the scenario's shared entries, and may change the scenario of the context."""
         loop = asyncio.get_running_loop()
         self._began = loop.time()
-        await self._run_all(self.context.scenario.timeline, "")
+        if shared := self.context.scenario.shared_entries:
+            self.plan(self.context.scenario.timeline[:shared])
+            await self._run_all(self.context.scenario.timeline[:shared], "")
+            self._awaits.stop()
+            at_checkpoint()
+            self.plan(self.context.scenario.timeline[shared:])
+        await self._run_all(self.context.scenario.timeline[shared:], "", shared)
         left = self._began + self.context.scenario.seconds - loop.time()
         if left > 0:
             await asyncio.sleep(left)
@@ -105,17 +113,17 @@ class Timeline:
             if event.outcome == "violated":
                 raise TimeoutError(f"the warm-up failed: {event.text}")
 
-    async def _run_all(self, steps: Sequence[Step], path: str) -> None:
+    async def _run_all(self, steps: Sequence[Step], path: str, first_number: int = 0) -> None:
         await self.conditions.record_baseline(self._changes)
-        await self._run_sequence(steps, path)
+        await self._run_sequence(steps, path, first_number)
         while self._tasks:
             await asyncio.wait(self._tasks)
 
     # ── when ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-    async def _run_sequence(self, steps: Sequence[Step], path: str) -> None:
+    async def _run_sequence(self, steps: Sequence[Step], path: str, first_number: int = 0) -> None:
         loop = asyncio.get_running_loop()
-        for number, step in enumerate(steps):
+        for number, step in enumerate(steps, first_number):
             begin = loop.time() + step.after if step.at is None else self._began + step.at
             await asyncio.sleep(max(0.0, begin - loop.time()))
             await self._begin(step, f"{path}/{number}")

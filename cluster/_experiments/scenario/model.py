@@ -383,6 +383,9 @@ class Scenario:
     """Whether the file states `settle`, though perhaps with the default value."""
     awaits_recovery: bool = True
     """Whether the run waits after the healing until all is back, and reads the final state. No file states it."""
+    shared_entries: int = 0
+    """The number of first entries of the timeline that other scenarios have too, with the same workloads. The run has
+    a checkpoint after them (execution/branching.py). No file states it."""
 
     @property
     def waits_for_checks(self) -> bool:

@@ -1,13 +1,15 @@
 """Writes the runs of a cut as ordinary scenarios.
 
 One run changes nothing, and measures the cut. A change would move pods, so each kind of change has a run of its own,
-and a further one without any cut shows whether the change works at all.
+and a further one without any cut shows whether the change works at all. The runs that measure a cut, scale and roll out
+have the same *opening*, which lasts until shortly before the nodes count as lost. The simulator makes it only once.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from cluster._base.config import PROFILES, Timing
@@ -77,12 +79,25 @@ class Writer:
     def measuring(self, cut: Cut) -> Trial:
         clients = list(self._clients(cut))
         seconds = math.ceil(self._needed(cut, self._timing)) if self.fast else self.length(cut)
-        timeline = [*self._first_pods(), *self._answering(clients)]
-        if self._jobs:  # the steady state does not wait for their pods
-            timeline.append(self._course.wait(STARTUP + max(map(start_delay, self._jobs))))
-        timeline += [_partition(cut), {"wait": format_duration(seconds)}, "heal"]
+        opening = self._opening(cut, clients)
+        timeline = [*opening, {"wait": format_duration(round(seconds - self._lead(cut), 3))}, "heal"]
         timeline += [*self._way_back(), *self._answering(clients)]
-        return self._trial(cut, cut.name, "", clients, timeline)
+        return replace(self._trial(cut, cut.name, "", clients, timeline), shared_entries=len(opening))
+
+    def _opening(self, cut: Cut, clients: Sequence[Mapping[str, Any]]) -> list[Entry]:
+        entries = [*self._first_pods(), *self._answering(clients)]
+        if self._jobs:  # the steady state does not wait for their pods
+            entries.append(self._course.wait(STARTUP + max(map(start_delay, self._jobs))))
+        return [*entries, _partition(cut), self._course.wait(self._lead(cut))]
+
+    def _lead(self, cut: Cut) -> float:
+        """Returns the seconds of the cut that belong to its opening. A write from behind the cut that begins then has
+        timed out before any node counts as lost, so it does not delay the turn of the majority."""
+        timing = self._timing
+        if self._setup.is_real:
+            return timing.node_monitor_period
+        earliest_loss = self._noticing(cut, timing) - timing.node_monitor_period - timing.node_lease_renew
+        return min(earliest_loss - _MARGIN, self.length(cut) / 2)
 
     def _first_pods(self) -> list[Entry]:
         """Jobs and DaemonSets alone have a steady state before any node takes pods, so the cut would meet none."""
@@ -127,6 +142,8 @@ class Writer:
         """Returns a trial as a scenario for `capstan run`. It is violated if a side goes without a Service."""
         document = with_requests(trial.document, rate=1.0)
         document["steadyState"]["after"] = document["steadyState"]["within"]
+        if not trial.awaits_recovery:  # it tries a change in the cut, and is judged by that alone
+            return document
         services = self._setup.application.services
         for ref in self._setup.questions:
             names = (services[ref].name, *(side_name(services[ref], side) for side in SIDES))
@@ -149,19 +166,22 @@ class Writer:
         ]
 
     def changing(self, cut: Cut | None, change: str) -> Trial:
-        """Returns the run of a scaling or a rollout. It is sent from behind the cut at once, and from the majority when
-        the nodes there count as lost."""
-        timeline: list[Entry] = [self._writes(change, "")]
-        if cut is not None:
-            behind, other = cut.machines(MINORITY)[0], next(iter(cut.machines(MAJORITY)), "master-0")
-            pause = self._course.wait(self._timing.node_monitor_period)
-            timeline = [_partition(cut), pause, self._writes(change, behind), self._until_lost(cut), pause]
-            timeline.append(self._writes(change, other))
+        """Returns the run of a scaling or a rollout. It is sent from behind the cut after the opening, and from the
+        majority when the nodes there count as lost."""
+        name, ending = _name(cut, change), self._until_changed(change)
+        if cut is None:
+            return self._trial(cut, name, change, self._bystanders(), [self._writes(change, ""), ending])
+        clients = [] if self._setup.is_real else list(self._clients(cut))
+        opening = self._opening(cut, clients)
+        behind, other = cut.machines(MINORITY)[0], next(iter(cut.machines(MAJORITY)), "master-0")
+        timeline = [*opening, self._writes(change, behind), self._until_lost(cut)]
+        timeline += [self._course.wait(self._timing.node_monitor_period), self._writes(change, other), ending]
+        return replace(self._trial(cut, name, change, clients, timeline), shared_entries=len(opening))
+
+    def _until_changed(self, change: str) -> Entry:
         if change == SCALING:
-            timeline.append(self._course.wait(self._start + _MARGIN))
-        else:
-            timeline.append(self._course.together(map(self._until_rolled_out, self.subjects(ROLLOUT))))
-        return self._trial(cut, _name(cut, change), change, self._bystanders(), timeline)
+            return self._course.wait(self._start + _MARGIN)
+        return self._course.together(map(self._until_rolled_out, self.subjects(ROLLOUT)))
 
     def _writes(self, change: str, machine: str) -> Entry:
         entries = []

@@ -84,8 +84,8 @@ def _idle_jobs(application: Application, results: Sequence[CutResult]) -> tuple[
     if all(cut.problem for cut in results):
         return ()
     followed = {title for cut in results for title in cut.workloads}
-    jobs = (job for kind in BATCH_KINDS for job in application.objects(kind) if not job["spec"].get("suspend"))
-    titles = (application.title_of(Ref.of(job)) for job in jobs)
+    jobs = (job for kind in BATCH_KINDS for job in application.objects(kind))
+    titles = (application.title_of(Ref.of(job)) for job in jobs if not job["spec"].get("suspend"))
     return tuple(title for title in titles if title not in followed)
 
 

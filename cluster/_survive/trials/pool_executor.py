@@ -109,8 +109,11 @@ class PoolExecutor:
         arguments = {"files": files, "explains": not trial.fault, "variables": dict(means.variables or {})}
         if not means.is_real:
             steady = files, {field: value for field, value in document.items() if field not in _AFTER_STEADY}
-            checkpoints = list(map(self._cache.name_for, [steady, *document.get("warmUp", ())]))
-            arguments |= {"document": document, "checkpoints": checkpoints, "awaits_recovery": trial.awaits_recovery}
+            beginnings = [steady, *document.get("warmUp", ())]
+            if trial.shared_entries:
+                beginnings.append([document["workloads"], document["timeline"][: trial.shared_entries]])
+            arguments |= {"document": document, "checkpoints": list(map(self._cache.name_for, beginnings))}
+            arguments |= {"awaits_recovery": trial.awaits_recovery, "shared_entries": trial.shared_entries}
             return Order(name, document["seed"], "", arguments=arguments)
         cluster, images = str(means.cluster) if trial.is_running else "", str(find_images(means.home))
         arguments |= {"target": _REAL.target, "name": trial.name, "cluster": cluster, "images": images}

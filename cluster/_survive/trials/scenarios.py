@@ -41,6 +41,8 @@ class Trial:
     """The name of the file with its objects."""
     awaits_recovery: bool = True
     """A trial that does not await the recovery reads nothing after the healing, and its simulation ends there."""
+    shared_entries: int = 0
+    """So many first entries of its timeline are simulated once for all trials that have them and the same clients."""
 
     @property
     def address(self) -> Ref | None:

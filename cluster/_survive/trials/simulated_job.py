@@ -48,7 +48,8 @@ def _scenario_of(order: Order) -> Scenario:
     document = order["document"]
     scenario = reader.of_data({**document, "cluster": {**document["cluster"], "objects": []}}, "the trial")
     shape = replace(scenario.shape, objects=_objects_in(*order["files"].items()))
-    return replace(scenario, shape=shape, awaits_recovery=order.get("awaits_recovery", True))
+    awaits_recovery, shared = order.get("awaits_recovery", True), order.get("shared_entries", 0)
+    return replace(scenario, shape=shape, awaits_recovery=awaits_recovery, shared_entries=shared)
 
 
 @lru_cache(1)

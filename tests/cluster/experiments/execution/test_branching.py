@@ -37,6 +37,29 @@ def test_a_branch_is_the_run_of_its_last_scenario_to_the_message(branch):
     assert applied + 1 <= run.meta.phases["timeline"][0] < min(operation.end for operation in run.operations)
 
 
+def sharing(*entries, wait=1, **fields):
+    return replace(scenario(timeline=[{"isolate": "worker-0"}, {"wait": wait}, *entries], **fields), shared_entries=2)
+
+
+@pytest.mark.slow
+def test_a_fault_among_shared_entries_lasts_for_as_long_as_the_last_scenario_needs_it(branch):
+    first = sharing(workload="objects", duration=1)
+    last = sharing({"wait": 400}, {"kill": "one of workers"}, workload="objects", duration=401, name="last")
+    first, last = (replace(each, workloads=(replace(each.workloads[0], rate=0.1),)) for each in (first, last))
+    run, alone = branch(first, iter([first, last]).__next__), simulate(last, 0)
+    assert replace(run, meta=replace(run.meta, digest=alone.meta.digest)) == alone
+    assert run.meta.complete
+    assert run.records == simulate(replace(last, shared_entries=0), 0).records
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("difference", [{"wait": 2}, {"workload": "objects"}], ids=str)
+def test_a_scenario_with_other_shared_entries_or_clients_is_refused(branch, difference):
+    first = sharing(duration=2)
+    with pytest.raises(UsageError, match="does not begin as"):
+        branch(first, iter([first, sharing(duration=2, **difference)]).__next__)
+
+
 def test_a_scenario_that_begins_otherwise_is_refused(branch):
     first = scenario(warmUp=[APPLY])
     with pytest.raises(UsageError, match="does not begin as"):
