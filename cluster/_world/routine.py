@@ -26,7 +26,7 @@ class RoutineTimer:
         return -inf
 
     def note_success(self) -> None:
-        """Says that the routine was just done and has succeeded. The timer of a Lease skips only after that."""
+        """Says that the routine was just done and has succeeded. Some timers skip only after that."""
 
     def call_later(self, period: float, callback: Callable[[], object]) -> None:
         """Calls back after one period. While the routine is skipped, it waits for more periods, and keeps the phase."""
@@ -47,7 +47,7 @@ class Routine:
         return _NEVER_SKIPPING
 
     def on_machine(self) -> RoutineTimer:
-        """Returns the timer for work that depends only on this machine's hosts, such as a lone master's."""
+        """Returns the timer for work that depends only on this master's hosts and on its store."""
         return _NEVER_SKIPPING
 
     def as_leader(self, lease: str) -> RoutineTimer:
@@ -56,6 +56,10 @@ class Routine:
 
     def as_standby(self, lease: str) -> RoutineTimer:
         """Returns the timer for reading this Lease. It skips only while another master's leader skips its renewals."""
+        return _NEVER_SKIPPING
+
+    def with_quorum(self) -> RoutineTimer:
+        """Returns the timer for checks that pass for as long as this host's master reaches most others."""
         return _NEVER_SKIPPING
 
     def without_quorum(self) -> RoutineTimer:

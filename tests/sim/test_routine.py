@@ -158,6 +158,10 @@ def test_settled_masters_skip_their_leases_and_a_standby_still_waits_for_the_who
     of_managers = [record for record in run.records if record[2].startswith("controller-manager")]
     assert {"lease.renew", "lease.get"} <= set(sent(of_managers, began + 20, began + 30))
     assert not [kind for kind in sent(of_managers, began + 45, paused) if kind.endswith((".renew", ".get", ".watch"))]
+    of_apiservers = [record for record in run.records if record[2].startswith("apiserver")]
+    assert sent(of_apiservers, began + 10, began + 25)["store.status"]
+    assert not sent(of_apiservers, began + 50, paused)["store.status"]
+    assert sent(of_apiservers, paused, paused + 3)["store.status"]
     takeovers = [r[0] for r in of_managers if r[4] == "role" and r[5]["role"] == "leader" and r[0] > began]
     assert len(takeovers) == 2
     assert 15 <= takeovers[1] - paused <= 15 + 2 * 4.4  # a standby reads at least every 4.4 s
@@ -187,6 +191,7 @@ def test_masters_settle_only_on_sides_that_reach_nothing_of_each_other(rules, le
         await asyncio.sleep(1)
         renewals, reads = routines["1"].as_leader("lease"), routines["2"].as_standby("lease")
         retries = {name: routine.without_quorum() for name, routine in routines.items()}
+        checks = {name: routine.with_quorum() for name, routine in routines.items()}
         for rule in rules:
             await world.fault(rule)
         renewals.note_success()
@@ -195,8 +200,13 @@ def test_masters_settle_only_on_sides_that_reach_nothing_of_each_other(rules, le
         renewals.note_success()
         assert renewals.is_skipping() == reads.is_skipping() == leader_skips
         assert [name for name, timer in retries.items() if timer.is_skipping()] == minority
+        assert not any(timer.is_skipping() for timer in checks.values())
+        for timer in checks.values():
+            timer.note_success()
+        majority = [name for name in "012" if leader_skips and name not in minority]
+        assert [name for name, timer in checks.items() if timer.is_skipping()] == majority
         await world.pause("1")
-        assert not any(timer.is_skipping() for timer in (reads, *retries.values()))
+        assert not any(timer.is_skipping() for timer in (reads, *retries.values(), *checks.values()))
 
     with SimWorld(0) as world:
         world.run(watch(world))
@@ -209,6 +219,15 @@ def test_a_run_that_awaits_no_recovery_ends_with_its_healing():
     assert brief.meta.complete
     assert brief.strikes[0].until == whole.strikes[0].until
     assert brief.meta.seconds < brief.strikes[0].until + 0.1 < whole.meta.seconds
+
+
+@pytest.mark.slow
+def test_a_run_that_awaits_no_recovery_waits_neither_for_the_store_nor_for_logs():
+    in_vain = {"await": "nodes notready >= 1", "within": "7s"}
+    lost = scenario(THREE_MASTERS, timeline=[{"isolate": "master-0"}, in_vain])
+    brief = simulate(replace(lost, awaits_recovery=False), 0)
+    assert brief.meta.complete
+    assert brief.meta.seconds < brief.strikes[0].until + 0.1
 
 
 def test_a_written_scenario_keeps_the_setting_and_stays_in_the_simulator():

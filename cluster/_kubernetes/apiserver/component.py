@@ -91,7 +91,7 @@ class Apiserver:
         if config.stacked and isinstance(store, StoreClient):
             store.router.forwarder = config.prefer
         failures = store.router.failures if isinstance(store, StoreClient) else FailedRequests(self.rpc)
-        self._monitor = MemberMonitor(store, config.prefer if config.stacked else "", timing, host.rng, failures)
+        self._monitor = MemberMonitor(host, store, config.prefer if config.stacked else "", timing, failures)
         on_full = partial(record, host, Decision(QUOTA, STORE_FULL, waits=True))
         on_room = partial(record, host, Decision(QUOTA, STORE_HAS_ROOM))
         connection = StoreConnection(timing, self._monitor, on_full, on_room)

@@ -67,11 +67,16 @@ class Rotation:
             record(self._host, Decision(_SUBJECT, "apiserver-ready", {"checks": RISE}))
 
     async def _until_checks_in_a_row(self, count: int, *, passed: bool) -> None:
+        # The checks with the other result change nothing, and so they are the routine.
+        timer = self._host.routine.without_quorum() if passed else self._host.routine.with_quorum()
         seen = 0
         while seen < count:
             now = asyncio.get_running_loop().time()
-            await asyncio.sleep(until_tick(now, self._pause) if self._is_aligned else self._pause)
-            seen = seen + 1 if await self._check() == passed else 0
+            await timer.sleep(until_tick(now, self._pause) if self._is_aligned else self._pause)
+            has_passed = await self._check()
+            if has_passed:
+                timer.note_success()
+            seen = seen + 1 if has_passed == passed else 0
 
     def _refusal(self) -> StatusError:
         return StatusError("ServiceUnavailable", f"{self._host.name} is not ready, because it cannot use the store")

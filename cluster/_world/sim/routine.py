@@ -6,7 +6,8 @@ Some hosts skip the routine among them while all of them run and no rule concern
 Several masters also skip some routine during a partition, once they have *settled*: all of them run, they fall into
 sides that reach nothing of each other, and those have not changed for `RECOVERY` seconds. Say that the leading
 one of three is cut off at 0 s. A standby takes its Lease at 19 s and renews it until 30 s. Then no master renews
-or reads that Lease, and the lone master does not retry its watches. The healing lets all go on in their old phases.
+or reads that Lease, and the lone master does not retry its watches. The apiservers stop checking the store, once the
+checks have had the result that fits their side. The healing lets all go on in their old phases.
 """
 
 from __future__ import annotations
@@ -34,7 +35,9 @@ class RoutineTimers:
         self.network = network
         self.has_standbys = has_standbys
         self._timers: dict[tuple[Address, ...], _SkippingTimer] = {}
-        self._leases: dict[str, _LeaseTimer] = {}
+        self._leases: dict[str, _ConfirmedTimer] = {}
+        self._majorities: dict[str, _ConfirmedTimer] = {}
+        """The timers of the masters' checks of the store, by machine."""
         self._minorities: dict[str, _SkippingTimer] = {}
         """The timers of the masters' retries, by machine."""
         self._sides: Mapping[str, frozenset[str]] = {}
@@ -47,9 +50,15 @@ class RoutineTimers:
 
     def for_lease(self, name: str) -> RoutineTimer:
         if name not in self._leases:
-            self._leases[name] = _LeaseTimer(self.network, is_faulty=True)
+            self._leases[name] = _ConfirmedTimer(self.network, is_faulty=True)
             self._leases[name].update(is_faulty=not self._sides)
         return self._leases[name]
+
+    def with_quorum(self, machine: str) -> RoutineTimer:
+        if machine not in self._majorities:
+            self._majorities[machine] = _ConfirmedTimer(self.network, is_faulty=True)
+            self._majorities[machine].update(is_faulty=not _is_in_majority(machine, self._sides))
+        return self._majorities[machine]
 
     def without_quorum(self, machine: str) -> RoutineTimer:
         if machine not in self._minorities:
@@ -66,10 +75,12 @@ class RoutineTimers:
 
     def _settle_anew(self, sides: Mapping[str, frozenset[str]]) -> None:
         self._sides = sides
-        for timer in (*self._leases.values(), *self._minorities.values()):
+        for timer in (*self._leases.values(), *self._majorities.values(), *self._minorities.values()):
             timer.update(is_faulty=True)
         for timer in self._leases.values():
             timer.update(is_faulty=not sides)
+        for machine, timer in self._majorities.items():
+            timer.update(is_faulty=not _is_in_majority(machine, sides))
         for machine, timer in self._minorities.items():
             timer.update(is_faulty=not _is_in_minority(machine, sides))
 
@@ -108,6 +119,10 @@ def _is_of_master(host: SimHost) -> bool:
     return host.machine.name.startswith(_MASTER) and not host.is_client
 
 
+def _is_in_majority(machine: str, sides: Mapping[str, frozenset[str]]) -> bool:
+    return machine in sides and 2 * len(sides[machine]) > len(sides)
+
+
 def _is_in_minority(machine: str, sides: Mapping[str, frozenset[str]]) -> bool:
     return machine in sides and 2 * len(sides[machine]) <= len(sides)
 
@@ -128,7 +143,7 @@ class SkippedRoutine(Routine):
 
     def on_machine(self) -> RoutineTimer:
         if self._timers.has_standbys:  # the work of such a master depends on the others
-            return super().on_machine()
+            return self.with_quorum()
         hosts = (each for each in self._timers.network.hosts.values() if each.machine is self._host.machine)
         return self._timers.among([each.name for each in hosts if not each.is_client])
 
@@ -137,6 +152,11 @@ class SkippedRoutine(Routine):
 
     def as_standby(self, lease: str) -> RoutineTimer:
         return self._timers.for_lease(lease) if self._timers.has_standbys else super().as_standby(lease)
+
+    def with_quorum(self) -> RoutineTimer:
+        if self._timers.has_standbys and _is_of_master(self._host):
+            return self._timers.with_quorum(self._host.machine.name)
+        return super().with_quorum()
 
     def without_quorum(self) -> RoutineTimer:
         if self._timers.has_standbys and _is_of_master(self._host):
@@ -182,8 +202,9 @@ class _SkippingTimer(RoutineTimer):
         await due.wait()
 
 
-class _LeaseTimer(_SkippingTimer):
-    """Skips from the first renewal after the masters have settled, so no standby pauses without a leader."""
+class _ConfirmedTimer(_SkippingTimer):
+    """Skips from the first success after the masters have settled. So no standby pauses without a leader, and no
+    apiserver stops checking a member of the store that has yet to rejoin."""
 
     _settles_at = inf
 

@@ -11,13 +11,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from enum import IntEnum
 from math import inf
-from random import Random
 
 from cluster._base.backoff import Backoff
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._world.decisions.failed_requests import FailedRequests
-from cluster._world.host import Address
+from cluster._world.host import Address, Host
+from cluster._world.routine import RoutineTimer
 from store.engines import Store
 
 RECENT = 0.25
@@ -38,12 +38,14 @@ class MemberState(IntEnum):
 class MemberMonitor:
     """`own` is the member on this machine, or "" for an apiserver that may use all members."""
 
-    def __init__(self, store: Store, own: Address, timing: Timing, rng: Random, failures: FailedRequests) -> None:
+    def __init__(self, host: Host, store: Store, own: Address, timing: Timing, failures: FailedRequests) -> None:
         self._failures = failures
         self._store = store
         self._own = own
         self._timing = timing
-        self._rng = rng
+        self._rng = host.rng
+        self._with_quorum = host.routine.with_quorum()
+        self._without_quorum = host.routine.without_quorum()
         self._loop = asyncio.get_running_loop()
         self._backoff = Backoff(timing.store_reconnect_start, timing.store_reconnect_max, RECONNECT_FACTOR)
         self.watched = own or store.members[0]
@@ -71,7 +73,20 @@ class MemberMonitor:
         return self._own if len(members) > 1 and self._own in members else ""
 
     def is_at_least(self, state: MemberState) -> bool:
-        return not self.required or (self.state >= state and self._loop.time() < self._valid_until)
+        if not self.required:
+            return True
+        is_known = self._loop.time() < self._valid_until or self._skipping_timer() is not None
+        return self.state >= state and is_known
+
+    def _skipping_timer(self) -> RoutineTimer | None:
+        """Returns the timer that skips the probes, if there is one. Further probes would then change nothing."""
+        if self.state is MemberState.HAS_LEADER:
+            return self._with_quorum if self._with_quorum.is_skipping() else None
+        if not self.required or not self._without_quorum.is_skipping():
+            return None
+        # The watch cache gives up only after `on_no_leader` has been called for `store_watch_retry`.
+        reported_after = (LEADERLESS_ELECTIONS + 2) * self._timing.raft_election + self._timing.store_watch_retry
+        return self._without_quorum if self._loop.time() - self._leaderless_since > reported_after else None
 
     async def wait_for(self, state: MemberState, deadline: float | None) -> bool:
         """Returns whether the required member has reached `state` by `deadline`."""
@@ -122,10 +137,17 @@ class MemberMonitor:
             self._wanted.clear()
             self._probed.set()
             self._probed.clear()
-            self._timer = self._loop.call_later(pause, self._wanted.set)
+            await self._wait_until_wanted(pause)
+
+    async def _wait_until_wanted(self, pause: float) -> None:
+        if timer := self._skipping_timer():
+            timer.call_later(pause, self._wanted.set)
             await self._wanted.wait()
-            self._timer.cancel()
-            self._timer = None
+            return
+        self._timer = self._loop.call_later(pause, self._wanted.set)
+        await self._wanted.wait()
+        self._timer.cancel()
+        self._timer = None
 
     async def _probe(self) -> None:
         before, asked = self.state, self._loop.time()
