@@ -348,7 +348,9 @@ async def install_charts(context: RunContext) -> None:
     for chart in context.scenario.shape.charts:
         assert context.environment.folders is not None  # the simulator refuses charts
         context.log.add_timeline_event(f"helm installs {chart.chart} as {chart.namespace}/{chart.release}", chart.place)
-        await helm.install(chart, context.scenario.folder, Path(context.environment.folders.pki).parent / "kubeconfig")
+        kubeconfig = Path(context.environment.folders.pki).parent / "kubeconfig"
+        for warning in await helm.install(chart, context.scenario.folder, kubeconfig):
+            context.log.add_timeline_event(f"warning: {chart.chart}: {warning}", chart.place)
 
 
 async def apply_objects(context: RunContext) -> None:

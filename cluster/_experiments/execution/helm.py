@@ -6,6 +6,7 @@ import asyncio
 import json
 import math
 import os
+import re
 import shutil
 from contextlib import suppress
 from pathlib import Path
@@ -16,6 +17,8 @@ from cluster._experiments.scenario.model import Chart, Scenario
 _MARGIN = 30.0
 """Seconds beyond a chart's limit after which helm is killed. Its own timeout is for each step, and gives the reason."""
 _MOST_SAID = 2000
+_OF_OWN_METADATA = re.compile(r"[\w.]*metadata\.(?:annotations|labels)\[(?:metrics\.)?capstan\.dev/.*")
+"""A warning of the apiserver, within a line of helm's log. Helm's other warnings may quote the chart's values."""
 
 
 def refuse_impossible(scenario: Scenario) -> None:
@@ -48,8 +51,10 @@ def _environment(kubeconfig: Path) -> dict[str, str]:
     return env | {"KUBECONFIG": str(kubeconfig.absolute())}
 
 
-async def install(chart: Chart, folder: str, kubeconfig: Path) -> None:
-    """Raises StatusError with helm's own words if it fails, and TimeoutError if it does not end."""
+async def install(chart: Chart, folder: str, kubeconfig: Path) -> list[str]:
+    """Returns the apiserver's warnings about ignored annotations and labels of capstan.dev.
+
+    Raises StatusError with helm's own words if it fails, and TimeoutError if it does not end."""
     pipe, env = asyncio.subprocess.PIPE, _environment(kubeconfig)
     helm = await asyncio.create_subprocess_exec(
         *command(chart), stdin=pipe, stdout=asyncio.subprocess.DEVNULL, stderr=pipe, cwd=folder or None, env=env
@@ -66,3 +71,9 @@ async def install(chart: Chart, folder: str, kubeconfig: Path) -> None:
     if helm.returncode:
         said = " ".join(errors.decode(errors="replace")[-_MOST_SAID:].split())
         raise StatusError("BadRequest", f"{chart.place}: helm could not install {chart.release}: {said}")
+    return warnings_in(errors.decode(errors="replace"))
+
+
+def warnings_in(log: str) -> list[str]:
+    """Newer releases of helm put each warning in quotes."""
+    return list(dict.fromkeys(found.removesuffix('"') for found in _OF_OWN_METADATA.findall(log)))

@@ -11,10 +11,9 @@ from urllib.parse import urlsplit
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario import yaml_source
 from cluster._experiments.scenario.condition import parse as condition
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Workload
-from cluster._experiments.scenario.parse_context import expand_lists, gateway_kind, manifests_in
+from cluster._experiments.scenario.parse_context import gateway_kind, manifests_in, placed_objects
 from cluster._kubernetes.api.meta import dict_or_empty, list_or_empty, name_of, namespace_of
 
 Object = Mapping[str, Any]
@@ -31,15 +30,20 @@ class OutsideError(UsageError):
 
 def read_manifests(paths: Sequence[str]) -> tuple[Object, ...]:
     """Returns the objects in files and folders, namespaces first. Raises UsageError with the place of a mistake."""
-    found: list[Object] = []
+    return tuple(obj for obj, _ in read_with_places(paths))
+
+
+def read_with_places(paths: Sequence[str]) -> list[tuple[Object, str]]:
+    """Returns the objects of `read_manifests`, each with its place."""
+    found: list[tuple[Object, str]] = []
     for path in map(Path, paths):
         if not path.exists():
             raise UsageError("there is no such file or folder", place=str(path), remedy="-f takes manifests")
-        objects = [obj for file in _files(path) for obj in _objects_in(file)]
+        objects = [pair for file in _files(path) for pair in _objects_in(file)]
         if not objects:
             raise UsageError("it holds no objects", place=str(path), remedy="-f takes manifests")
         found += objects
-    return tuple(sorted(found, key=lambda obj: obj["kind"] != "Namespace"))
+    return sorted(found, key=lambda pair: pair[0]["kind"] != "Namespace")
 
 
 def files_with_objects(paths: Sequence[str]) -> list[Path]:
@@ -51,8 +55,8 @@ def _files(path: Path) -> list[Path]:
     return manifests_in(path) if path.is_dir() else [path]
 
 
-def _objects_in(file: Path) -> list[Object]:
-    return list(expand_lists(yaml_source.compose_manifest(read_text(file), str(file))))
+def _objects_in(file: Path) -> list[tuple[Object, str]]:
+    return placed_objects(read_text(file), str(file))
 
 
 def names_another_protocol(port: Object) -> bool:

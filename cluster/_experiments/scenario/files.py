@@ -49,8 +49,8 @@ def load_with_application(
 ) -> Scenario:
     """Loads a scenario, and adds manifests and clients for a URL. Its text then holds all of that, so that the run's
     folder is enough to repeat or judge it. `own_cluster`: nothing else will be in the cluster."""
-    file, objects = find(path), application.read_manifests(manifests)
-    text = read_text(file)
+    file, placed = find(path), application.read_with_places(manifests)
+    text, objects = read_text(file), tuple(obj for obj, _ in placed)
     scenario = _parse_resources(yaml_source.compose_all(text, path), text, path, objects, url)
     if scenario is None:
         scenario = application.with_objects(parse(text, path, file.parent, known, addons), objects)
@@ -61,6 +61,7 @@ def load_with_application(
     if not objects and not url and not stand_ins:
         return scenario
     scenario = replace(scenario, stand_ins=(*scenario.stand_ins, *stand_ins))
+    scenario = replace(scenario, object_places=(*scenario.object_places, *placed))
     if scenario.shape.only != "cluster":
         option = "-f" if objects else "--url" if url else "--stand-in"
         text, remedy = (

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
+from cluster._base.errors import UsageError
 from cluster._experiments.scenario import http_options
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.guesses import guess_notes
@@ -13,6 +14,7 @@ from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._experiments.scenario.target_semantics import ignored_fields
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._kubernetes.api import own_metadata
+from cluster._kubernetes.api.kinds import lookup
 from cluster._kubernetes.api.kubelet_settings import idle_settings
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 
@@ -64,6 +66,8 @@ def fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
         yield scenario.place, f"the kubelet's {path} has no effect, because {reason}"
     for step in walk_steps(scenario.timeline):
         yield from ((step.place, f"{text}; {remedy}") for text, remedy in ignored_fields(step))
+        if step.action == "patch":
+            yield from ((step.place, text) for text in _ignored_in_patch(step))
     for place, obj in _objects(scenario):
         kind = str(obj.get("kind"))
         title = f"{kind} {dict_or_empty(obj.get('metadata')).get('name')}"
@@ -72,9 +76,20 @@ def fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
             yield next(in_manifests, place), f"{title}: {text}"
 
 
+def _ignored_in_patch(step: Step) -> Iterator[str]:
+    word = step.args["object"].partition("/")[0]
+    try:
+        kind = lookup(word).kind
+    except UsageError:
+        kind = word  # a custom resource, which only the cluster knows
+    return own_metadata.ignored_in(kind, dict(step.args["patch"]))
+
+
 def _objects(scenario: Scenario) -> Iterator[tuple[str, Object]]:
-    """Yields the objects that the cluster starts with and those that a step applies, each with its place."""
+    """Yields the objects that the clusters start with and those that a step applies, each with its place."""
     yield from ((scenario.place, dict(obj)) for obj in scenario.shape.objects)
+    for member in (scenario.shape.members or {}).values():
+        yield from ((scenario.place, dict(obj)) for obj in member.objects)
     for step in walk_steps(scenario.timeline):
         if step.action == "apply":
             given = step.args["object"]

@@ -101,8 +101,7 @@ class ParseContext:
                 objects: tuple[Mapping[str, Any], ...] = (_object(part),)
             else:
                 texts = self._folder_of_manifests(part) or [self.manifest(part)]
-                documents = (document for each in texts for document in yaml_source.compose_manifest(*each))
-                placed = [(obj, document.place) for document in documents for obj in expand_lists([document])]
+                placed = [pair for text, name in texts for pair in placed_objects(text, name)]
                 self.object_places += placed
                 objects = tuple(obj for obj, _ in placed)
             for each in objects:
@@ -159,6 +158,12 @@ def expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:
         else:
             found.append(_object(part))
     return tuple(found)
+
+
+def placed_objects(text: str, name: str) -> list[tuple[Mapping[str, Any], str]]:
+    """Returns each object of the manifest `name` with its place there."""
+    documents = yaml_source.compose_manifest(text, name)
+    return [(obj, document.place) for document in documents for obj in expand_lists([document])]
 
 
 def gateway_kind(obj: Mapping[str, Any]) -> Kind | None:

@@ -4,6 +4,9 @@ import json
 
 import pytest
 
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.execution import helm
+from cluster._experiments.scenario import files
 from cluster._kubernetes.api.own_metadata import SCHEDULERS
 from cluster._kubernetes.api.warnings import warnings_about
 from cluster._library.experiments import runs
@@ -53,15 +56,18 @@ def test_a_template_counts_as_a_pod():
     assert warning.startswith("spec.template.metadata.annotations[capstan.dev/simulated-load]: ")
 
 
-def test_a_scenario_warns_of_its_own_objects_and_of_those_that_it_applies(tmp_path, capsys):
+def test_a_scenario_warns_of_its_own_objects_and_of_those_that_it_applies_or_patches(tmp_path, capsys):
     service = {"apiVersion": "v1", "kind": "Service", "spec": {"ports": [{"port": 80}]}}
     first, later = (
         service | {"metadata": {"name": name, "annotations": {"capstan.dev/schedular": "rr"}}} for name in "ab"
     )
-    scenario = {"capstan": 1, "cluster": {"objects": [first]}, "timeline": [{"apply": {"object": later}}]}
+    patch = {"object": "svc/a", "patch": {"metadata": {"annotations": {"capstan.dev/scheduler": "mh"}}}}
+    timeline = [{"apply": {"object": later}}, {"patch": patch}]
+    scenario = {"capstan": 1, "cluster": {"objects": [first]}, "timeline": timeline}
     (tmp_path / "s.yaml").write_text(json.dumps(scenario | {"checks": ["daemonset-coverage"]}))
     runs.warn_of_ignored_fields(runs.load_scenario(str(tmp_path / "s.yaml"))[0])
     warnings = capsys.readouterr().err
+    assert "'mh' is ignored" in warnings
     for name in "ab":
         assert f"Service {name}: metadata.annotations[capstan.dev/schedular]: it is ignored" in warnings
 
@@ -72,3 +78,22 @@ def test_the_warning_of_a_scenario_names_the_manifest_and_its_line(tmp_path, cap
     (tmp_path / "s.yaml").write_text("capstan: 1\ncluster: {objects: [m.yaml]}\nchecks: [daemonset-coverage]\n")
     runs.warn_of_ignored_fields(runs.load_scenario(str(tmp_path / "s.yaml"))[0])
     assert "m.yaml:6: Service b: " in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("cluster", "is_added"), [("{}", True), ("{members: {east: {objects: [m.yaml]}}}", False)])
+def test_added_manifests_and_those_of_members_are_named_too(cluster, is_added, tmp_path, capsys):
+    manifest, file = tmp_path / "m.yaml", tmp_path / "s.yaml"
+    manifest.write_text(json.dumps(thing("Service", "annotations", "capstan.dev/scheduler", "mh")))
+    file.write_text(f"capstan: 1\ncluster: {cluster}\nchecks: [faults-hit]\n")
+    added = [str(manifest)] if is_added else []
+    runs.warn_of_ignored_fields(files.load_with_application(str(file), CHECKS, added, "", None, own_cluster=True))
+    assert "m.yaml:1: Service a: metadata.annotations[capstan.dev/scheduler]" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "line", ["W0104 05:00:00.1 7 warnings.go:70] {}", 'I0104 05:00:00.1 7 warnings.go:110] "Warning: {}"']
+)
+def test_of_helms_log_only_these_warnings_are_passed_on(line):
+    [warning] = warnings_about("Service", thing("Service", "annotations", "capstan.dev/scheduler", "mh"))
+    log = f"coalesce.go:289: warning: destination for password is a table (hunter2)\n{line.format(warning)}\n"
+    assert helm.warnings_in(log + log) == [warning]
