@@ -49,6 +49,10 @@ def cluster_of(world_name: str) -> str:
     return split(world_name)[0] or HUB
 
 
+def is_worker(machine: str) -> bool:
+    return split(machine)[1].startswith("worker-")
+
+
 def in_world(cluster: str, name: str) -> str:
     """Returns the world's name of what `cluster` calls `name`."""
     stated, plain = split(name)

@@ -44,6 +44,8 @@ def note_document(text: str) -> None:
 
 
 def forget_document(text: str) -> None:
-    """Spares a text the search that Capstan wrote and masked itself. Its keys would make secrets of ordinary values."""
+    """Takes a text that Capstan wrote and masked itself out of the search for secrets.
+
+    The keys in such a text would make secrets of ordinary values."""
     for notes in _collecting:
         notes.documents.discard(text)

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from cluster._base.cluster_names import in_world, split
+from cluster._base.cluster_names import in_world, is_worker
 from cluster._experiments.checkers.application import (
     Application,
     changes_reaching_pods,
@@ -113,7 +113,7 @@ def names_control_plane(run: Run, fault: InjectedFault) -> bool:
         return False
     if fault.was("default sides"):
         return fault.was("around the leader")
-    return not all(map(_is_worker, machines_of(run, fault))) if fault.targets else fault.was("by kind of message")
+    return not all(map(is_worker, machines_of(run, fault))) if fault.targets else fault.was("by kind of message")
 
 
 def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
@@ -235,7 +235,7 @@ def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFa
         if fault.objects:
             return run.meta.acts_for_pods and any(kind == "Pod" for kind, _ in fault.objects)
         machines = machines_of(run, fault) - _side_of_all_masters(run, fault) if fault.targets else {""}
-        return any(not _is_worker(machine) or machine in sites for machine in machines)
+        return any(not is_worker(machine) or machine in sites for machine in machines)
 
     return [fault for fault in faults if touches(fault)]
 
@@ -245,16 +245,12 @@ def _side_of_all_masters(run: Run, fault: InjectedFault) -> set[str]:
     if not fault.did("cut") or _names_pods(fault) or fault.targets == (fault.groups or [()])[0]:
         return set()  # an isolation has only its small side as its targets
     sides = [{machine_of(run, name) for name in group} for group in fault.groups]
-    with_masters = [side for side in sides if not all(map(_is_worker, side))]
+    with_masters = [side for side in sides if not all(map(is_worker, side))]
     return with_masters[0] if len(with_masters) == 1 else set()
 
 
 def _is_own(run: Run, workload: str) -> bool:
     return workload in run.meta.own_clients
-
-
-def _is_worker(machine: str) -> bool:
-    return split(machine)[1].startswith("worker-")
 
 
 def listed_faults(faults: Sequence[InjectedFault]) -> str:

@@ -18,7 +18,8 @@ def late_change(run: Run) -> list[str]:
     cuts = [fault for fault in faults if fault.did("cut")]
     windows = [(fault.since, fault_end(fault, run)) for fault in cuts or faults]
     ended = f"after the {'cut' if cuts else 'fault'} had ended"
-    for change in (event for event in run.moments if event.role == "change"):
+    changes = [event for event in run.moments if event.role == "change"]
+    for change in changes:
         ends = [end for since, end in windows if since <= change.time]
         if ends and max(ends) <= change.time:
             return [f"The change `{change.text}` came {ended}, not during it.", f"A change came {ended}."]

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Literal, NamedTuple
 
-from cluster._base.cluster_names import HUB, cluster_of, in_world, split
+from cluster._base.cluster_names import HUB, cluster_of, in_world, is_worker
 from cluster._experiments.checkers.application import Application, changes_reaching_pods, touch_of
 from cluster._experiments.checkers.chances import span_of
 from cluster._experiments.checkers.checker import Missing
@@ -126,7 +126,7 @@ class Cuts:
 
     @cached_property
     def _application(self) -> Application:
-        """That of all workloads together."""
+        """The application that all workloads ask together."""
         application = self._subjects.application().application
         assert application is not None
         return application
@@ -209,7 +209,7 @@ def _divides_workers(cut: InjectedFault, clusters: set[str]) -> bool:
     names_hub = any(cluster_of(name) == HUB for group in cut.groups for name in group)
 
     def counts(name: str) -> bool:
-        is_of_pods = name.startswith(POD) or split(name)[1].startswith("worker-")
+        is_of_pods = name.startswith(POD) or is_worker(name)
         return is_of_pods and (not names_hub or cluster_of(name) in clusters)
 
     return any(any(map(counts, each.targets)) and any(map(counts, each.receivers)) for each in cut.effects_of("cut"))

@@ -87,7 +87,7 @@ def _ordinary_priority(application: Application) -> int:
 
 
 def outranks_ordinary_pods(application: Application, daemon: Workload) -> bool:
-    """A class that no manifest has counts as one that does."""
+    """Returns whether its priority is above the default. A class that no manifest has counts as higher."""
     name = daemon.pod.get("priorityClassName")
     if not name:
         return False

@@ -89,9 +89,11 @@ class DaemonExplorer:
     def explore(self, application: Application, aims: Collection[Aim], name: str = "") -> list[NodeOutcome]:
         """Returns an outcome for each aim. A `name` is that of a patched application, which gets its own cluster."""
         planned = list(self._plan(application, aims, name))
+        if not planned:
+            return []
         setups = {trial.name: setup for setup, trial in planned}
         outcomes: list[NodeOutcome] = []
-        for trial, seen in self._explorer.perform([trial for _, trial in planned]) if planned else ():
+        for trial, seen in self._explorer.perform([trial for _, trial in planned]):
             own = [_assess(setups[trial.name], trial, seen, ref) for ref in trial.workloads]
             harms = {application.title_of(each.daemon): each.harm for each in own if each.harm is not None}
             self._explorer.report(trial, harms, "" if harms else own[0].problem, is_proof=bool(name))
@@ -179,10 +181,8 @@ def leads_in(whole: Setup, outcomes: Iterable[NodeOutcome], explorer: DaemonExpl
             kind, it = CAUSES[cause.kind], Subject(whole, cause.workload)
             identity = Identity.of(whole.application, cause.kind, cause.workload)
             leads[cause] = Lead(cause, identity, kind.account(it), kind.mend(it).with_cost_of_new_pods(it), [])
-        title, moment = (
-            whole.application.title_of(cause.workload),
-            daemon_faults.moment_of(whole, fault, [outcome.daemon]),
-        )
+        title = whole.application.title_of(cause.workload)
+        moment = daemon_faults.moment_of(whole, fault, [outcome.daemon])
         incident = Incident(title, fault, moment, outcome.harm, explorer.keep(outcome), assumes=outcome.assumes)
         leads[cause].sightings.append(Sighting(cause.workload, incident))
         leads[cause].event = leads[cause].event or outcome.event

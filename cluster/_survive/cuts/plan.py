@@ -109,7 +109,8 @@ def further_cuts(
     kind: str, workers: Sequence[Worker], placement: Placement, made: Sequence[Cut], struck: Collection[Ref]
 ) -> list[Cut]:
     """Returns the cuts that put a pod of each workload behind one, as far as `made` has not `struck` it already."""
-    missed = {ref: {pod.node for pod in pods} for ref, pods in placement.items() if ref not in struck}
+    unstruck = [ref for ref in placement if ref not in struck]
+    missed = {ref: {pod.node for pod in placement[ref]} for ref in unstruck}
     cuts = list(made)
     while len(cuts) < MOST_VICTIMS and (missed or not cuts):
         possible = (cut_at(kind, workers, worker, len(cuts)) for worker in workers)

@@ -132,7 +132,8 @@ class Reactions:
             nodes = _after(healed, returns)
         in_vain = any(not wait.held for wait in self._record.awaited if wait.time > healed and not wait.is_for_answers)
         pods = None if in_vain else _after(healed, self._changes_of_pods())
-        failing = [phase.until for got in services for phase in got.phases if phase.share < 1]
+        phases = (phase for got in services for phase in got.phases)
+        failing = [phase.until for phase in phases if phase.share < 1]
         requests = None if self._seen.left_broken else _after(self._length, failing)
         if nodes is None or pods is None or requests is None:
             return WayBack(None, nodes, pods, requests)

@@ -41,7 +41,7 @@ class DaemonProver:
         """The harm that each patched DaemonSet had last."""
         self._whole = whole
         self._explorer = explorer
-        self._before = {outcome.aim: outcome for outcome in outcomes}
+        self._asked = {outcome.aim for outcome in outcomes}
 
     def prove(self, others: Sequence[Object]) -> None:
         """Tries the patches together with the `others` for Services, because the user will apply all at once."""
@@ -107,10 +107,8 @@ class DaemonProver:
         """Returns the patches with which a DaemonSet does not start, or has a harm that nothing explains."""
         blamed: dict[Cause, str] = {}
         for (fault, daemon), outcome in outcomes.items():
-            own, title = (
-                [lead for lead in leads if lead.cause.workload == daemon],
-                outcome.setup.application.title_of(daemon),
-            )
+            own = [lead for lead in leads if lead.cause.workload == daemon]
+            title = outcome.setup.application.title_of(daemon)
             event = f" ({outcome.event.rstrip('.')})" if outcome.event else ""
             if outcome.is_unsteady:
                 # A quota can forbid a priority class, and nothing forbids the other fields.
@@ -143,12 +141,9 @@ class DaemonProver:
         new = []
         for outcome in outcomes:
             cause = outcome.cause
-            if (
-                cause
-                and cause not in self.leads
-                and CAUSES[cause.kind].category == "flaw"
-                and outcome.aim in self._before
-            ):
+            if cause is None or cause in self.leads:
+                continue
+            if CAUSES[cause.kind].category == "flaw" and outcome.aim in self._asked:
                 new.append(outcome)
         found = leads_in(self._whole, new, self._explorer)
         for lead in found.values():

@@ -1,8 +1,10 @@
 """Searches, for a chart that does not render, a command with which it does.
 
-A chart that only rejects a namespace which the user has not named gets another one, and is read.
 The repository's own files of values are tried, and what helm still misses gets a placeholder. The result is only
 suggested, because an answer about guessed values would not be about the user's application.
+
+The one exception is a chart that rejects the namespace `default` when the user has named none. It gets another
+namespace, and is read.
 """
 
 from __future__ import annotations

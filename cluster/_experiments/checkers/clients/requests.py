@@ -100,10 +100,13 @@ def dealt_to_minority(run: Run) -> set[int]:
     for cut in cuts_of(run):
         clients, end = {place.client for place in cut.places if place.in_minority}, fault_end(cut, run)
         for number, o in enumerate(run.operations if clients else ()):
-            if o.client in clients and (o.end == NEVER and not o.failure or _waited_until(o) > cut.since):
+            if o.client not in clients:
+                continue
+            is_still_open = o.end == NEVER and not o.failure
+            if is_still_open or _waited_until(o) > cut.since:
                 found.add(number)
-                if o.outcome == "ok" and o.start > end:
-                    clients.remove(o.client)
+            if o.outcome == "ok" and o.start > end:
+                clients.remove(o.client)
     return found
 
 

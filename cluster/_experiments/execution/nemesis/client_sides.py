@@ -24,7 +24,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
-from cluster._base.cluster_names import cluster_of, in_world, seen_from, split
+from cluster._base.cluster_names import cluster_of, in_world, is_worker, seen_from, split
 from cluster._experiments.execution.context import UnplacedClient
 from cluster._experiments.execution.nemesis.action import ActionContext
 from cluster._experiments.history.effects import Names
@@ -122,7 +122,7 @@ def _side_of_outside(sides: Sequence[Names], rest: int | None, asked: set[str]) 
     if not asked.isdisjoint(names):
         return _fullest(sides, asked), "pods"
     has_pods = any(name.startswith(POD) for name in names)
-    if names and (not has_pods or any(map(_is_worker, names))):
+    if names and (not has_pods or any(map(is_worker, names))):
         return _fullest(sides, asked), "workers"
     return None
 
@@ -143,16 +143,17 @@ def _fullest(sides: Sequence[Names], asked: Collection[str]) -> int:
 
     def size(number: int) -> tuple[int, ...]:
         side = sides[number]
-        return sum(name in asked for name in side), sum(map(_is_worker, side)), len(side), number
+        return sum(name in asked for name in side), sum(map(is_worker, side)), len(side), number
 
     return max(range(len(sides)), key=size)
 
 
 def _with_outside(rule: Rule, beside: str, own: Collection[str], serving: Collection[str]) -> Iterator[Rule]:
     """Yields the rules that also cut OUTSIDE off from what this one cuts `beside` off from, among the `own` names."""
-    far_from = {"src": rule.dst if beside in rule.src else (), "dst": rule.src if beside in rule.dst else ()}
     marked = rule
-    for end, others in far_from.items():
+    for end, near, others in (("src", rule.src, rule.dst), ("dst", rule.dst, rule.src)):
+        if beside not in near:
+            continue
         far = tuple(name for name in others if name in own and name != beside)
         if not any(name in serving for name in far):
             continue
@@ -180,13 +181,9 @@ async def _pods_asked(act: ActionContext, clients: Sequence[UnplacedClient]) -> 
     return {client: found[service] for client, service in service_of.items() if service in found}
 
 
-def _is_worker(name: str) -> bool:
-    return split(name)[1].startswith("worker-")
-
-
 def _may_serve(name: str, *, master_nodes: bool) -> bool:
     """Returns whether a connection to a Service may lead to what a side names."""
-    return name.startswith(POD) or _is_worker(name) or (master_nodes and split(name)[1].startswith("master-"))
+    return name.startswith(POD) or is_worker(name) or (master_nodes and split(name)[1].startswith("master-"))
 
 
 # ── clients of the store and of the API ──────────────────────────────────────────────────────────────────────
