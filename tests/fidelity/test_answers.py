@@ -16,9 +16,9 @@ LAST_NODE = {(case, "change web scaling majority") for case in ("cut-1-07", "cut
 """The further pod became ready, but took the node that a replacement needed later. The real run counts only the end."""
 
 
-def differences(section, *names):
-    cases = [case for case in section.draw(SEED) if not names or case.name in names]
-    kept = section.kept(RELEASE, SEED)
+def differences(section, *names, seed=SEED):
+    cases = [case for case in section.draw(seed) if not names or case.name in names]
+    kept = section.kept(RELEASE, seed)
     assert all(kept[case.name] for case in cases)
     return [each for each in section.compared(cases, kept) if each.difference]
 
@@ -39,6 +39,14 @@ def test_all_daemon_sets_differ_only_in_the_time_that_the_busy_machine_added():
     assert [each for each in found if each.difference != "seconds"] == []
     assert all(each.ours.figures["seconds"] < each.real.figures["seconds"] for each in found)
     assert len(found) <= 26
+
+
+@pytest.mark.soak
+def test_the_daemon_sets_of_a_calmer_machine_differ_only_by_a_few_seconds():
+    found = differences(DAEMONS, seed=2)
+    assert [each for each in found if each.difference != "seconds"] == []
+    assert all(abs(each.ours.figures["seconds"] - each.real.figures["seconds"]) < 5 for each in found)
+    assert len(found) <= 12
 
 
 @pytest.mark.soak
