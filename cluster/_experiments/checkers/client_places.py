@@ -11,7 +11,13 @@ from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import cuts_of, fault_end, machine_of, overlaps
 from cluster._experiments.checkers.numbers import counted
-from cluster._experiments.checkers.partition_sides import asks_pods, listed_sides, side_of_client
+from cluster._experiments.checkers.partition_sides import (
+    WITHOUT_MACHINE,
+    asks_pods,
+    has_only_hosts,
+    listed_sides,
+    side_of_client,
+)
 from cluster._experiments.history.effects import Names
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import InjectedFault, Run
@@ -49,6 +55,7 @@ def places_of(run: Run, *, only_control_plane: bool) -> Places | None:
         sentence = _where(run, cut, clients)
         where.append(f"During `{cut.name}`, {sentence}." if cuts[1:] else f"{sentence[0].upper()}{sentence[1:]}.")
         remarks.update(dict.fromkeys(_bridges(run, cut)))
+        remarks.update(dict.fromkeys(_beside_hosts(run, cut, clients)))
     if where and cuts[_MOST_CUTS:]:
         where.append(f"The report has the sides of {counted(len(cuts) - _MOST_CUTS, 'more partition')}.")
     return Places(tuple(rules), tuple(where), tuple(remarks)) if where else None
@@ -94,6 +101,16 @@ def _bridges(run: Run, cut: InjectedFault) -> Iterator[str]:
         machines = {each for each in run.meta.machines.values() if _role(each) == role and split(each)[0] in clusters}
         if len(divided) > 1 and (left_out := sorted(machines - named)):
             yield f"The partition left out {some_names(left_out)}, which reached all sides."
+
+
+def _beside_hosts(run: Run, cut: InjectedFault, clients: Sequence[Operation]) -> Iterator[str]:
+    """Yields a sentence for each side that seems to have clients of the store, because they share its machines."""
+    if all(has_only_hosts(run, side) for side in cut.groups):
+        return  # such a cut is aimed at the links between servers
+    sites = {client.site for client in clients if not asks_pods(run, client)}
+    for side in cut.groups:
+        if has_only_hosts(run, side) and any(machine_of(run, host) in sites for host in side):
+            yield f"No client with `at` was on the side of {listed_sides([side])}, {WITHOUT_MACHINE}."
 
 
 def _role(machine: str) -> str:

@@ -94,13 +94,16 @@ def machine_of(run: Run, name: str) -> str:
 
 
 def side_index(run: Run, cut: InjectedFault, operation: Operation) -> int | None:
-    """Returns which of the cut's `groups` the operation's client was with, or None if it was on no side."""
+    """Returns which of the cut's `groups` the operation's client was with, or None if it was on no side.
+
+    A side that names only a host, such as store-0, does not have the clients on that host's machine."""
     if not operation.site:
         place = cut.place_of(operation.client)
         return place.side if place else None
-    here = machine_of(run, in_world(cluster_of_client(run, operation.client), operation.site))
+    site = in_world(cluster_of_client(run, operation.client), operation.site)
+    names = {operation.client, site, machine_of(run, site)}
     for index, group in enumerate(cut.groups):
-        if any(machine_of(run, name) == here for name in group):
+        if not names.isdisjoint(group):
             return index
     return None
 
@@ -116,7 +119,7 @@ def _sides_at_start(run: Run, operation: Operation) -> Iterator[tuple[Sequence[s
 def side_of(run: Run, operation: Operation) -> str:
     """The side of the partition during which the operation began: "majority" or "minority" of the store's members,
     "side 1" if no side has a majority, "" without a partition or if the client is on no side."""
-    return next((_side_name(run, group, number) for group, number in _sides_at_start(run, operation)), "")
+    return next((side_name(run, group, number) for group, number in _sides_at_start(run, operation)), "")
 
 
 def is_on_side(run: Run, operation: Operation, side: str) -> bool:
@@ -126,7 +129,7 @@ def is_on_side(run: Run, operation: Operation, side: str) -> bool:
     return side.startswith("side ") and any(side == f"side {number}" for _, number in _sides_at_start(run, operation))
 
 
-def _side_name(run: Run, group: Sequence[str], number: int) -> str:
+def side_name(run: Run, group: Sequence[str], number: int) -> str:
     members = [host for host in run.meta.machines if host.startswith(STORE_PREFIX)]
     inside = {machine_of(run, name) for name in group}
     here = sum(run.meta.machines[host] in inside for host in members)

@@ -40,7 +40,7 @@ from cluster._experiments.checkers.daemonset_nodes import DaemonSetNodes
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.checkers.options import Options
-from cluster._experiments.checkers.partition_sides import Sides, sides_of
+from cluster._experiments.checkers.partition_sides import Sides, sides_of, why_side_is_empty
 from cluster._experiments.checkers.risk import Exposure
 from cluster._experiments.checkers.stand_ins import StandIn, among, stand_ins, unenforced
 from cluster._experiments.checkers.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
@@ -93,7 +93,7 @@ class Grounds:
 
     def __init__(self, run: Run, misses_expected: bool = False, availability: Sequence[Options] = ()) -> None:
         self.subjects = Subjects(run)
-        self.cuts = Cuts(run, self.subjects)
+        self.cuts = Cuts(run, self.subjects, [options["site"] for options in availability])
         self.judged: list[Subject] = []
         """The subject of each check that `judge` has been called for."""
         self.unrisked: list[gaps.Gap] = []
@@ -203,6 +203,8 @@ class Grounds:
         check, options = case.check, case.options
         finding = _with_needed_settle(check.judge(run, options), run)
         if finding.outcome == "unknown":
+            if finding.missing == "data" and (why := why_side_is_empty(run, options.values.get("site") or "")):
+                return replace(finding, summary=f"nothing to check: {why}")
             return self._explained(finding, case.own)
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
             return _unknown(finding, Missing("history", _describe(gap)))

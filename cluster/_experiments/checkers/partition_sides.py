@@ -20,6 +20,7 @@ from cluster._experiments.checkers.fault_windows import (
     machine_of,
     partitions,
     side_index,
+    side_name,
 )
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.history.effects import Names
@@ -27,6 +28,8 @@ from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._world.faults import POD
+
+WITHOUT_MACHINE = "which names no machine; write `machine of ...` to cut off the clients there too"
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +89,19 @@ def place_of_clients(run: Run, operations: Iterable[Operation]) -> str:
     return "on both sides" if len(served) == 2 else "on all sides"
 
 
+def why_side_is_empty(run: Run, site: str) -> str:
+    """Returns why no client was on the side that this `site` names, if that side has only hosts, or else ""."""
+    for cut in cuts_of(run):
+        for number, side in enumerate(cut.groups, start=1):
+            if site in (side_name(run, side, number), f"side {number}") and has_only_hosts(run, side):
+                return f"no client was on the side of {listed_sides([side])}, {WITHOUT_MACHINE}"
+    return ""
+
+
+def has_only_hosts(run: Run, side: Names) -> bool:
+    return bool(side) and all(machine_of(run, name) != name for name in side)
+
+
 def _of_control_plane(run: Run, cut: InjectedFault, operations: Sequence[Operation]) -> Sides | None:
     clients = _one_of_each_site(operations)
     clusters = {cluster_of_client(run, o.client) for o in clients}
@@ -107,7 +123,7 @@ def _with_clients(run: Run, cut: InjectedFault, clients: Sequence[Operation]) ->
     sites.update(machine_of(run, watcher) for watcher in watchers)
     places = map(cut.place_of, (*watchers, *(o.client for o in clients)))
     dealt = {cut.groups[place.side] for place in places if place and place.side is not None}
-    return [side for side in cut.groups if side in dealt or any(machine_of(run, name) in sites for name in side)]
+    return [side for side in cut.groups if side in dealt or not sites.isdisjoint(side)]
 
 
 def _of_application(

@@ -9,13 +9,15 @@ cross it, and that the application goes on serving is a claim worth testing. It 
 
 So with nginx on worker-0 and worker-1 and the client on worker-2, `worker-0 | rest` is met, `worker-0 | worker-1` is
 not, and `masters | workers` is a cut of the control plane. The clients of all workloads count together, because a
-workload that is spared on purpose may be compared with one that is not.
+workload that is spared on purpose may be compared with one that is not. But a client whose site no check counts is left
+out: its requests can fail without any verdict noticing.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import Literal, NamedTuple
 
@@ -25,7 +27,7 @@ from cluster._experiments.checkers.chances import span_of
 from cluster._experiments.checkers.checker import Missing
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
-from cluster._experiments.checkers.fault_windows import cuts_of, fault_end, hitting, overlaps
+from cluster._experiments.checkers.fault_windows import cuts_of, fault_end, hitting, is_on_side, overlaps
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.partition_sides import asks_pods, side_of_client
@@ -35,8 +37,9 @@ from cluster._experiments.history.record import CLIENT_OFF, FINAL_MODE, Operatio
 from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
 from cluster._world.faults import OUTSIDE, POD
 
-Meeting = Literal["met", "control plane", "too brief", "no request", "on no side", "on one side"]
-"""How the requests stood to a cut. The last two say where their clients were when none could have met it."""
+Meeting = Literal["met", "control plane", "too brief", "no request", "on no side", "on one side", "uncounted"]
+"""How the requests stood to a cut. The last three say where their clients were when none could have met it. With
+"uncounted", only those had to cross it whose sites no check counts."""
 HEALED_AT_ONCE = "it was healed at once; give it `for` and `blocking: true`, or `wait` before the `heal`"
 _REMEDIES: dict[Meeting, str] = {
     "too brief": HEALED_AT_ONCE,
@@ -48,6 +51,10 @@ _REMEDIES: dict[Meeting, str] = {
     "on one side": (
         "it lay between no client and a pod of {application}, which ran on {nodes}; put clients across the cut "
         "with `at: every side`, or cut off a node of these pods"
+    ),
+    "uncounted": (
+        "it lay between no client that a check counts and a pod of {application}, which ran on {nodes}; cut off a "
+        "node of these pods, or add a check whose `site` is the other side"
     ),
 }
 
@@ -74,11 +81,14 @@ class _Cut:
 
 
 class Cuts:
-    """The cuts of one run, each with whether a request could have met it."""
+    """The cuts of one run, each with whether a request could have met it.
 
-    def __init__(self, run: Run, subjects: Subjects) -> None:
+    `sites` has that option of each of the scenario's checks of availability, where "" counts all clients."""
+
+    def __init__(self, run: Run, subjects: Subjects, sites: Sequence[str] = ()) -> None:
         self._run = run
         self._subjects = subjects
+        self._sites = sites
 
     def missing(self, application: Application, site: str) -> Missing | None:
         """Returns a ground if no request could have met a cut, and nothing else has tested the application."""
@@ -98,8 +108,9 @@ class Cuts:
 
         `fairness.py` has gaps of its own for a fault that was too brief or that no request overlapped."""
         unmet = self._unmet(site)
-        met = {cut.fault.place for cut in self._cuts if cut not in unmet}
-        by_entry = {cut.fault.place: cut for cut in unmet if cut.meeting in ("on no side", "on one side")}
+        missed = {cut.fault.id for cut in unmet}
+        met = {cut.fault.place for cut in self._cuts if cut.fault.id not in missed}
+        by_entry = {cut.fault.place: cut for cut in unmet if cut.meeting not in ("too brief", "no request")}
         for place, cut in by_entry.items():
             if place not in met and not cut.fault.may_miss:
                 yield gap("cut-not-met", fault=cut.fault.name)
@@ -110,8 +121,22 @@ class Cuts:
 
     def _unmet(self, site: str) -> list[_Cut]:
         """A check of the `minority` asks whether that side serves by itself, for which no request has to leave it."""
-        unmet = [cut for cut in self._cuts if not cut.has_tested]
-        return [cut for cut in unmet if site != "minority" or cut.meeting != "on one side"]
+        counted = (self._as_counted(cut, {site, *self._sites}) for cut in self._cuts)
+        unmet = [cut for cut in counted if not cut.has_tested]
+        return [cut for cut in unmet if site != "minority" or cut.meeting not in ("on one side", "uncounted")]
+
+    def _as_counted(self, cut: _Cut, sites: set[str]) -> _Cut:
+        """Returns the cut as the clients at these sites have met it."""
+        if cut.meeting != "met" or "" in sites:
+            return cut
+        counted = [o for o in self._clients(cut.fault) if self._is_at(o, cut.fault, sites)]
+        if self._meeting(cut.fault, counted) in ("met", "control plane"):
+            return cut
+        return replace(cut, meeting="uncounted")
+
+    def _is_at(self, client: Operation, cut: InjectedFault, sites: set[str]) -> bool:
+        in_cut = replace(client, start=cut.since)
+        return any(fnmatchcase(client.site, site) or is_on_side(self._run, in_cut, site) for site in sites)
 
     def _has_other_tests(self, application: Application) -> bool:
         cuts = {cut.fault.id for cut in self._cuts}
@@ -122,7 +147,7 @@ class Cuts:
 
     @cached_property
     def _cuts(self) -> list[_Cut]:
-        return [_Cut(fault, self._meeting(fault)) for fault in cuts_of(self._run)]
+        return [_Cut(fault, self._meeting(fault, self._clients(fault))) for fault in cuts_of(self._run)]
 
     @cached_property
     def _application(self) -> Application:
@@ -136,12 +161,16 @@ class Cuts:
         sent = (o for o in self._run.operations if o.mode != FINAL_MODE and o.error != CLIENT_OFF)
         return [o for o in sent if asks_pods(self._run, o)]
 
-    def _meeting(self, cut: InjectedFault) -> Meeting:
+    def _clients(self, cut: InjectedFault) -> list[Operation]:
+        """Returns one operation during the cut for each workload and site."""
+        window = [(cut.since, fault_end(cut, self._run))]
+        during = (o for o in self._operations if overlaps(span_of(o), window))
+        return list({(workload_of(o), o.site): o for o in during}.values())
+
+    def _meeting(self, cut: InjectedFault, clients: Sequence[Operation]) -> Meeting:
         end = fault_end(cut, self._run)
         if cut.healed_at_once or end - cut.since < AT_ONCE:
             return "too brief"
-        during = (o for o in self._operations if overlaps(span_of(o), [(cut.since, end)]))
-        clients = list({(workload_of(o), o.site): o for o in during}.values())
         if not clients:
             return "no request"
         if cut.was("by kind of message") and not _stops_tcp(cut):

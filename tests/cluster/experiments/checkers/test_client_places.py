@@ -209,6 +209,10 @@ UNKNOWN = {
     "at on neither side": (experiment(cut("worker-0 | worker-1"), "worker-2"), "on none of its sides"),
     "at a master": (experiment(cut("zone:a | zone:b, zone:c"), "masters"), "on none of its sides"),
     "the pod's node is left out": (experiment(cut("worker-0 | worker-1"), service="solo"), "at: every side"),
+    "only the spared side is judged": (
+        experiment(cut("worker-2 | rest"), "every side", "availability: {site: majority, atLeast: 100%}"),
+        "no client that a check counts",
+    ),
     "healed at once": (experiment('{partition: "worker-2 | rest"}, heal, wait: 1s', "every side"), "healed at once"),
     "the store is all on one side": (
         store(cut("worker-0 | rest")).replace("only: store, masters: 3", "masters: 1, workers: 1"),
@@ -293,3 +297,14 @@ def test_a_sound_experiment_gets_no_warning(claim):
 def test_every_side_stands_alone_and_only_in_at(at, timeline, problem):
     with pytest.raises(UsageError, match=problem):
         load(experiment(timeline, at))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fault", "limit"), [("follower:store | rest", "atMost: 0%"), ("isolate: follower:store", "atLeast: 99%")]
+)
+def test_a_side_of_hosts_does_not_have_the_clients_of_their_machines(fault, limit):
+    verdict = verdict_of(store(cut(fault), "at: every side", minority(limit)))
+    assert verdict.outcome == "unknown"
+    assert "write `machine of ...`" in verdict.reason
+    assert "write `machine of ...`" in verdict.places.remarks[-1]
