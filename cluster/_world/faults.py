@@ -50,7 +50,8 @@ class Rule:
     expires: float = 0.0
     outside: tuple[str, ...] = field(default=(), kw_only=True)
     """Which of "src" and "dst" stand for all others, and so include connections from OUTSIDE. An end that
-    includes them although it is only one side among others is "with-src" or "with-dst"."""
+    includes them although it is only one side among others is "with-src" or "with-dst". With "beside-src" or
+    "beside-dst", the rule does not act on them, but they use the proxies of that end."""
 
     TYPE: ClassVar[str] = ""
     LINK_EFFECT: ClassVar[str] = ""

@@ -22,7 +22,9 @@ def behind_request(causes: Causes, operation: Operation, span: Span) -> list[Lin
     service, failure = f"Service/{operation.service}", operation.failure
     waits = list(service_state(causes, service, span.since).waits)
     if any(wait.step.rule != SHORT for wait in waits):
-        return waits
+        # A proxy that knows of no endpoint refuses at once, so a timeout speaks for one that has missed the change.
+        old_rules = _old_rules(causes, operation, service) if failure and failure.kind == "timeout" else []
+        return old_rules or waits
     if failure and failure.kind == "connection" and (ended := ended_endpoints(causes, service, failure.time)):
         return ended
     if in_the_way := [*_old_rules(causes, operation, service), *_cuts(causes, operation, service, span)]:
@@ -51,10 +53,8 @@ def _cuts(causes: Causes, operation: Operation, service: str, span: Span) -> lis
 
 
 def _old_rules(causes: Causes, operation: Operation, service: str) -> list[Link]:
-    """The rules of a proxy stay in force without it. A client on no worker gets the newest rules of any proxy."""
-    processes, at = causes.indexes.processes, operation.start
-    proxies = processes.of_component("proxy")
-    proxies = [proxy for proxy in proxies if processes.machines[proxy] == operation.site] or proxies
+    """The rules of a proxy stay in force without it."""
+    proxies, at = _proxies_of(causes, operation), operation.start
     if not proxies or not all(causes.blocked(proxy, at) for proxy in proxies):
         return []
     change = _last_needed_change(causes, service, at)
@@ -67,6 +67,17 @@ def _old_rules(causes: Causes, operation: Operation, service: str) -> list[Link]
     missed = causes.written(change)
     steps = [Step(at, proxy, text, OLD_RULES, service) for proxy in proxies[:MAX_ALIKE]]
     return [derived(step, [*obstacles[step.host], *missed]) for step in steps]
+
+
+def _proxies_of(causes: Causes, operation: Operation) -> list[str]:
+    """Returns the proxy of the client's node. A client on no node gets the newest rules of those that it reaches."""
+    processes, obstacles = causes.indexes.processes, causes.indexes.obstacles
+    machines = {proxy: processes.machines[proxy] for proxy in processes.of_component("proxy")}
+    if own := [proxy for proxy, machine in machines.items() if machine == operation.site]:
+        return own
+    client, start = [operation.site or OUTSIDE], instant(operation.start)
+    reached = [proxy for proxy, machine in machines.items() if not obstacles.of_traffic(client, [machine], start)]
+    return reached or list(machines)
 
 
 def _last_needed_change(causes: Causes, service: str, at: float) -> Write | None:

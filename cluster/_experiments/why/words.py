@@ -9,7 +9,7 @@ from cluster._experiments.why.change_index import kind_of, name_of
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.processes import component_of
 from cluster._world.decisions.values import Aspect, Change
-from cluster._world.faults import POD
+from cluster._world.faults import OUTSIDE, POD
 from cluster._world.hindrances import Hindrance
 from cluster._world.starvation import measurement_text
 
@@ -128,6 +128,9 @@ def _cut_clause(cuts: Sequence[Effect], machines: Mapping[str, str]) -> str:
     (far,) = sides - {near}
     masters = {machine for host, machine in machines.items() if component_of(host) in ("apiserver", "store")}
     workers = {machine for host, machine in machines.items() if component_of(host) == "kubelet"}
+    if len(near) == len(set(far) - {OUTSIDE}) and masters < set(near):
+        # Of two equal sides, the one without the control plane is cut off.
+        near, far = tuple(name for name in far if name != OUTSIDE), near
     if not far or (len(far) >= _MAX_LISTED and masters | workers <= {*near, *far}):
         return _about(near, "{names} {was} cut off")
     if set(near) == masters:

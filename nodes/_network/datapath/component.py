@@ -44,6 +44,7 @@ from nodes._network.datapath.private.arrivals import Arrivals
 from nodes._network.datapath.private.fabric import Fabric
 from nodes._network.datapath.private.handshakes import Handshakes
 from nodes._network.datapath.private.wire import PrivateWire
+from nodes._network.datapath.proxy_choice import ProxyChoice
 from nodes._network.datapath.relay import Readers
 from nodes._network.datapath.routing import End, LoadBalancer, Route, Router
 from nodes._network.datapath.shaping import BACK, FORTH, Flow, TrafficFaults
@@ -97,6 +98,7 @@ class DataPath:
         self._network = host.links.network
         self._router = Router(host.rng, enforces=not seccomp.unavailable())
         self._router.bus = host.bus
+        self._router.proxies = ProxyChoice(self._network.rules.rules)
         self._first_queries = FirstQueries(self._router)
         self._faults = TrafficFaults(self._network.rules, host.rng)
         self._faults.on_hit = self._note_path
@@ -190,6 +192,7 @@ class DataPath:
         self._streams.silence.poll()
         self._noted = {rule.id: self._noted.get(rule.id, set()) for rule in self._network.rules.rules}
         self._faults.rules_changed()
+        self._router.proxies = ProxyChoice(self._network.rules.rules)
         self._streams.rules_changed()
         self._datagrams.rules_changed()
         self._note_missed_rules()

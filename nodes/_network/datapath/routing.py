@@ -23,6 +23,7 @@ from cluster._world.host import Bus
 from cluster._world.proc.netns.client import LOCALHOST_PREFIX
 from cluster._world.protocol_rules import PROTOCOL_RULES
 from nodes._network.datapath.contacts import ContactBook, Way
+from nodes._network.datapath.proxy_choice import ProxyChoice
 from nodes._proxy.balance import EndpointBalancer
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 
@@ -132,6 +133,8 @@ class Router:
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
         self.off: set[str] = set()
         """The machines that have lost their power."""
+        self.proxies = ProxyChoice()
+        """Its owner renews it whenever the faults change."""
         self.contacts = ContactBook()
         self._rng = rng
         self.bus: Bus | None = None
@@ -302,13 +305,14 @@ class Router:
         return rule is not None and (route.endpoint in rule.endpoints or route.endpoint in rule.all_endpoints)
 
     def _rule(self, source: End, node: NodeState, to: ServiceAddress) -> ForwardingRule | None:
-        """Returns the node's rule. A client without a proxy gets the newest rules of its cluster, and a client outside
-        of all clusters those of any."""
+        """Returns the node's rule. A client without a proxy gets the newest rules on its side of any cut. They
+        are those of its own cluster, or of any if the client is outside of all clusters."""
         if node is not self._outside:
             return node.rules.get(to)
         for cluster in self._clusters_with(to):
             if source.machine == OUTSIDE or cluster_of(source.machine) == cluster:
-                own = (each for each in self.nodes.values() if cluster_of(each.name) == cluster)
+                names = [name for name in self.nodes if cluster_of(name) == cluster]
+                own = (self.nodes[name] for name in self.proxies.nodes_for(source.machine, names))
                 newest = max(own, key=lambda n: (n.revision, to in n.rules))  # each cluster counts its own revisions
                 if to in newest.rules:
                     return newest.rules[to].for_any_node()

@@ -22,6 +22,7 @@ from cluster._world.faults import OUTSIDE
 from cluster._world.host import Bus, Links
 from cluster._world.journal import Record
 from cluster._world.ruleset import RuleSet
+from nodes._network.datapath.proxy_choice import ProxyChoice
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
 from nodes._network.datapath.shaping import BACK, FORTH, RETRANSMISSION, SYN_RETRIES, Flow, Stream, TrafficFaults
 from nodes.proxy.table import ServiceAddress
@@ -61,6 +62,7 @@ class SimulatedDataPath:
         self._rng = rng
         self._router = Router(rng)
         self._router.bus = bus
+        self._router.proxies = ProxyChoice(rules.rules)
         self._faults = TrafficFaults(rules, rng)
         self._running: dict[str, _Container] = {}
         self._started: dict[End, dict[str, None]] = {}
@@ -241,6 +243,7 @@ class SimulatedDataPath:
 
     def _rules_changed(self) -> None:
         self._faults.rules_changed()
+        self._router.proxies = ProxyChoice(self._rules.rules)
         now, pauses = asyncio.get_running_loop().time(), (r for r in self._rules.rules if isinstance(r, PauseContainer))
         self._paused_since = {rule.id: self._paused_since.get(rule.id, now) for rule in pauses}
         for waiter in self._waiting:

@@ -7,7 +7,7 @@ bridges and cuts of one direction need no cases of their own.
     clients of pods    All are beside the side of `rest`. Without that, they are beside the side with most of the pods
                        that they ask, if sides are pods, and else beside the side with most workers. The data path
                        knows them all as OUTSIDE. With `web | db` and clients of both, each is beside its own Service,
-                       so OUTSIDE loses neither.
+                       so OUTSIDE loses neither. They use only the proxies of their side.
     clients of the     Each is beside the member or apiserver that it asks first, so that a workload is dealt out over
     store or the API   the sides. One that stayed with the majority could find no stale read and no second leader.
 
@@ -156,8 +156,9 @@ def _with_outside(rule: Rule, beside: str, own: Collection[str], serving: Collec
             continue
         far = tuple(name for name in others if name in own and name != beside)
         if not any(name in serving for name in far):
-            continue
-        if far == others:
+            # No request can meet this rule, but a node that the cut leaves out knows more than those of this end.
+            marked = replace(marked, outside=(*marked.outside, f"beside-{end}"))
+        elif far == others:
             marked = replace(marked, outside=(*marked.outside, f"with-{end}"))
         elif end == "src":
             yield replace(rule, src=(OUTSIDE,), dst=far, outside=())

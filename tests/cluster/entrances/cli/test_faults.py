@@ -240,8 +240,8 @@ def test_a_partition_stays_until_it_is_healed_or_its_time_is_over(world: Recordi
     assert main(["isolate", "leader:store", "--for", "90"]) == 0
     rest = ("master-0", "master-1", "worker-0", "worker-1")
     assert world.rules == [
-        (Partition(src=("master-2",), dst=rest), 0.0),
-        (Partition(src=("master-0",), dst=("worker-0", "worker-1"), kinds=("raft.*",)), 90.0),
+        (Partition(src=("master-2",), dst=rest, outside=("beside-dst",)), 0.0),
+        (Partition(src=("master-0",), dst=("worker-0", "worker-1"), kinds=("raft.*",), outside=("beside-dst",)), 90.0),
         (
             Partition(
                 src=("store-2",), dst=("master-0", "master-1", "master-2", "worker-0", "worker-1"), outside=("dst",)

@@ -101,6 +101,22 @@ def test_the_network_keeps_clients_from_the_other_sides(fault, unreached):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
+    ("fault", "service"),
+    [
+        ("worker-0, worker-1 | worker-2, master-0", "web"),
+        ("worker-0, worker-1 | worker-2, master-0", "web, computed: true"),
+        ("worker-0, worker-1 | master-0", "web"),
+    ],
+)
+def test_clients_keep_the_endpoints_of_a_side_without_the_control_plane(fault, service):
+    run, _ = play(load(experiment(cut(fault, 4), service=service)), 0)
+    assert any(event.kind == "EndpointSlice" and event.time > run.strikes[0].since + 1 for event in run.events)
+    during = [o for o in run.operations if run.strikes[0].since < o.start < run.strikes[0].until]
+    assert {o.outcome for o in during} == {"ok"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
     ("fault", "failing"),
     [("pods:app=web | pods:app=solo", set()), ("pod:web-0, pod:solo-0 | pod:web-1", {"web"})],
 )

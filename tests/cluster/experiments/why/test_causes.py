@@ -203,6 +203,7 @@ def test_a_lost_node_shows_why_nothing_is_evicted_from_it():
     ("masters", "one", "other", "clause"),
     [
         (1, "w0 w1 w2", "m0", "w0, w1 and w2 were cut off from m0"),
+        (1, "m0 w2", "w0 w1", "w0 and w1 were cut off from m0 and w2"),
         (3, "w0", "m0 m1 m2", "w0 was cut off from the masters"),
         (3, "m0", "w0 w1 w2", "m0 was cut off from w0, w1 and w2"),
         (3, "m2 m1", "m0 w0 w1 w2 w3", "m1 and m2 were cut off"),

@@ -5,8 +5,9 @@ from random import Random
 import pytest
 
 from cluster._world.container_rules import PauseContainer
-from cluster._world.faults import Partition
+from cluster._world.faults import Loss, Partition
 from cluster._world.protocol_rules import HttpFault
+from nodes._network.datapath.proxy_choice import ProxyChoice
 from nodes._network.datapath.routing import End, LoadBalancer, Route, Router
 from nodes._network.datapath.trace import trace
 from nodes.proxy.table import SCHEDULER, ForwardingRule, ServiceAddress, ServiceTable
@@ -151,3 +152,31 @@ def test_a_confined_client_reaches_only_the_pods_and_workers_of_its_cluster():
     every = (*router.machines, *router.pods, WEB.ip, "127.7.16.99", "127.0.0.1", "192.0.2.1")
     found = [ip for ip in every if isinstance(router.route(proxy, ServiceAddress(ip, 80, "TCP"), 0.0), Route)]
     assert found == ["127.7.1.1", "127.7.16.1"]
+
+
+STALE, FRESH = ("worker-0", "worker-1"), ("worker-2", "master-0")
+
+
+@pytest.mark.parametrize(
+    ("machine", "rules", "is_answered"),
+    [
+        ("outside", [], False),
+        ("outside", [Partition(STALE, FRESH, outside=("with-src",))], True),
+        ("outside", [Partition(STALE, FRESH, outside=("with-dst",))], False),
+        ("outside", [Partition(FRESH, STALE, both=False, outside=("dst",))], True),
+        ("outside", [Partition(STALE, ("master-0",), outside=("beside-src",))], True),
+        ("outside", [Partition(("outside",), FRESH)], True),
+        ("outside", [Partition(("pod/a/b",), ("pod/a/c",), outside=("with-src",))], False),
+        ("outside", [Loss(STALE, FRESH, outside=("with-src",))], True),
+        ("outside", [Loss(STALE, FRESH, outside=("with-src",), probability=0.5)], False),
+        ("master-1", [Partition((*STALE, "master-1"), FRESH)], True),
+        ("master-1", [Partition(("master-1",), (*STALE, *FRESH))], False),
+    ],
+)
+def test_a_client_without_a_proxy_has_the_endpoints_of_its_side(machine, rules, is_answered):
+    router = router_of(service())
+    fresh = router.node("worker-2")
+    fresh.rules, fresh.revision = router_of(service(), []).node("worker-2").rules, 1
+    router.proxies = ProxyChoice(rules)
+    for found in (route(router, machine), *router.routes(End("127.0.0.1", machine), WEB, 0.0)):
+        assert isinstance(found, Route) == is_answered
