@@ -194,7 +194,7 @@ def _worst_way_back(answer: Answer) -> str:
     longest = duration(max(filter(None, times), default=0.0))
     if answer.is_shortened:
         return f"After the healing, all is back within {longest}, and Kubernetes' back-offs can add a minute."
-    if silent := distinct(name for cut in answer.made for name in _silences_after(cut)):
+    if silent := distinct(name for cut in answer.made for name in _silences_after(cut, cut.serving_side)):
         return f"After the healing, all is back within {longest}, but {listed(silent)} can fall silent on the way."
     return f"After the healing, all is back within {longest}."
 
@@ -314,10 +314,10 @@ def _twice(cut: CutResult) -> Iterator[str]:
         yield f"Old pods of {_names(surplus)} run on beside their replacements."
 
 
-def _silences_after(cut: CutResult) -> dict[str, float]:
+def _silences_after(cut: CutResult, side: Side) -> dict[str, float]:
     """Returns the longest time without an answer of each Service that fell silent only after the healing."""
     found: dict[str, float] = {}
-    for name, got in cut.serving_side.services.items():
+    for name, got in side.services.items():
         later = [phase for phase in got.phases if phase.since >= cut.seconds and not phase.share]
         if later and got.final_share:
             found[name] = max(phase.until - phase.since for phase in later)
@@ -331,11 +331,12 @@ def _way_back(cut: CutResult) -> str:
         parts = {"nodes": back.nodes, "pods": back.pods, "answers": back.requests}
         missing = listed([name for name, seconds in parts.items() if seconds is None])
         return f"Some {missing} were still missing when the run ended."
-    if silences := _silences_after(cut):
-        silent = _verb(list(silences), "does", "do")
-        return (
-            f"It takes {duration(back.seconds)}, in which {silent} not answer for {duration(max(silences.values()))}."
-        )
+    others = [side for side in cut.sides.values() if side is not cut.serving_side]
+    for side in (cut.serving_side, *others):
+        if silences := _silences_after(cut, side):
+            silent, longest = _verb(list(silences), "does", "do"), duration(max(silences.values()))
+            where = "" if side is cut.serving_side else " on the side that was cut off"
+            return f"It takes {duration(back.seconds)}, in which {silent} not answer for {longest}{where}."
     if back.requests:
         return f"It takes {duration(back.seconds)}, and the last request fails after {duration(back.requests)}."
     if not any(side.services for side in cut.sides.values()):

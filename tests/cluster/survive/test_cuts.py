@@ -138,6 +138,14 @@ def test_what_was_not_seen_is_no_all_clear(answer, said):
     assert "No singleton or Job" not in summary
 
 
+def test_the_way_back_names_a_silence_on_the_side_that_was_cut_off():
+    [cut] = answer_with(fate=SHORT, back=40.0).cuts
+    late = Availability("answers", 1, 1, 0, 0, (Phase(0, 102, 1), Phase(102, 140, 0), Phase(140, 150, 1)))
+    sides = {**cut.sides, "minority": replace(cut.sides["minority"], services={"web": late})}
+    said = sentences.rows(replace(cut, sides=sides))["Way back"]
+    assert said == "It takes 40 s, in which web does not answer for 38 s on the side that was cut off."
+
+
 def test_the_first_line_names_only_a_loss_that_was_seen():
     assert sentences.summary(answer_with())[0] == "In a partition, the application gives up no Service."
     replaced = answer_with(DOWN, SHORT, replaceable={"web": ("Deployment web",)})

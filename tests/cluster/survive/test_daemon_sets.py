@@ -19,6 +19,7 @@ from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import Stage, stage_for
 from cluster._survive.application.yaml_files import to_yaml
 from cluster._survive.causes.daemon_exploration import NodeOutcome, obstacle
+from cluster._survive.causes.evidence import Proof
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Cause
 from cluster._survive.causes.kinds.subject import Subject
@@ -178,6 +179,17 @@ def test_a_patched_strategy_is_valid_and_allows_two_nodes(cause, made, nodes, sp
     assert [patch["spec"]["updateStrategy"]["rollingUpdate"] for patch in patches] == ([spec] if spec else [])
     if spec:
         assert daemons.at_once(setup.application.patched(patches).workloads[AGENT], setup.stage.workers) >= 2
+
+
+@pytest.mark.parametrize(
+    ("surge", "nodes", "who"), [(1, 2, ""), (1, 3, "Two nodes"), (3, 9, "3 nodes"), ("50%", 6, "50% of the nodes")]
+)
+def test_a_patch_that_ends_a_surge_has_the_costs_of_its_max_unavailable(surge, nodes, who):
+    setup = setup_of(agent(updateStrategy=percent("maxSurge", surge)), nodes=nodes)
+    mend = CAUSES["daemon-surge-host-port"].mend(Subject(setup, AGENT))
+    assert mend.condition.partition(" may lack")[0] == who
+    assert ("a broken version takes more nodes" in mend.drawback) == bool(who)
+    assert "Without maxSurge" in mend.drawback
 
 
 def test_no_probe_is_guessed():
@@ -351,6 +363,22 @@ def test_the_gate_fails_only_for_a_node_that_is_newly_left_without_its_pod():
     assert answer(replace(BRIEF, seconds=40.0, nodes=2), good).status == 0
     assert answer(BRIEF, bad).gate.mended == ("It is so.",)
     assert answer(LEFT, accepted=(Accepted("daemon-no-priority/agent", "It may wait.", "survive.yaml:3"),)).status == 0
+
+
+def test_a_limit_of_what_is_accepted_names_what_went_down():
+    accepted = Accepted("daemon-no-priority/agent", "It may wait.", "survive.yaml:3", up_to=0)
+    screen = terminal.screen(report_of(answer(LEFT, accepted=(accepted,))), [])
+    assert "accepts it only as long as DaemonSet agent is not down." in screen
+
+
+def test_the_mark_of_a_patch_that_is_not_in_the_diff_is_explained():
+    survival = answer(LEFT)
+    (finding,) = survival.findings
+    proof = Proof(True, finding.incidents[0], BRIEF)
+    finding = replace(finding, patch="a.yaml", proof=proof, condition="It may.", mend_ground="assumed")
+    screen = terminal.screen(report_of(replace(survival, findings=(finding,))), [])
+    assert "A patch helped*." in screen
+    assert "* Assumed for the patch of agent: It may." in screen
 
 
 def test_a_baseline_from_before_these_faults_passes_and_says_what_it_lacks():

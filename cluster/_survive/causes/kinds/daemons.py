@@ -84,6 +84,17 @@ def _instead_of_a_surge(it: Subject) -> int | str:
     return _for_two_nodes(_rolling(it)["maxSurge"], nodes)
 
 
+def _with_more_at_once(mend: Mend, limit: int | str) -> Mend:
+    """Adds the condition and the cost of a patch that sets this maxUnavailable, if that allows several nodes."""
+    if limit == 1:
+        return mend
+    nodes = "Two nodes" if limit == 2 else f"{limit} nodes" if isinstance(limit, int) else f"{limit} of the nodes"
+    cost = f"With maxUnavailable {limit}, a broken version takes more nodes before its rollout stops."
+    return replace(
+        mend, condition=f"{nodes} may lack its pod at the same time.", drawback=f"{mend.drawback} {cost}".lstrip()
+    )
+
+
 class Quota(DaemonKind):
     key = "daemon-quota"
     category = "risk"
@@ -193,7 +204,7 @@ class SurgeNeedsHostPort(DaemonKind):
         advice = f"Let the old pod end first, with maxSurge 0 and maxUnavailable {limit}."
         patch = it.patch({"updateStrategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": limit}}})
         drawback = "Without maxSurge, each node lacks the pod in a rollout until its new one is ready."
-        return _offered(it, Mend(advice, (patch,), drawback=drawback, guards=_ROLLOUTS))
+        return _offered(it, _with_more_at_once(Mend(advice, (patch,), drawback=drawback, guards=_ROLLOUTS), limit))
 
 
 class OneAtATime(DaemonKind):
@@ -223,10 +234,8 @@ class OneAtATime(DaemonKind):
         if isinstance(limit, str) and grounds.cluster_assumed(it.setup, grounds.NODES):
             advice = f"If it runs on so few nodes, raise maxUnavailable to {limit}."
             return Mend.withheld(advice, "the right percentage depends on your number of nodes, which --nodes states")
-        condition = "Two nodes may lack its pod at the same time."
         patch = it.patch({"updateStrategy": {"rollingUpdate": {"maxUnavailable": limit}}})
-        drawback = f"With maxUnavailable {limit}, a broken version takes more nodes before its rollout stops."
-        return _offered(it, Mend(advice, (patch,), condition, drawback=drawback, guards=(BROKEN_ROLLOUT,)))
+        return _offered(it, _with_more_at_once(Mend(advice, (patch,), guards=(BROKEN_ROLLOUT,)), limit))
 
 
 class AllAtOnce(DaemonKind):

@@ -70,8 +70,19 @@ def _untried(head: str, reasons: Mapping[str, str]) -> Iterator[str]:
 def assumptions(survival: Survival) -> Iterator[str]:
     for assumption in survival.assumptions.values():
         yield ours("{} Assumed: {}. " + assumption.remedy, MARK, assumption.claim)
+    yield from _assumed_by_patches(survival)
     if survival.assumed:
         yield with_commands(survival.assumed)
+
+
+def _assumed_by_patches(survival: Survival) -> Iterator[str]:
+    """Explains the mark of a patch that has helped under a condition. The diff lists the conditions of its own
+    patches, so these are repeated only if no other line would explain the mark."""
+    listed_by_diff = survival.diff.included if survival.diff and survival.assumptions else ()
+    marked = [each for each in survival.findings if each.patch_helped and each.condition]
+    unlisted = [each for each in marked if each.id not in listed_by_diff]
+    for condition, findings in grouped(unlisted, lambda finding: finding.condition).items():
+        yield f"{MARK} Assumed for the patch of {listed(distinct(each.workload for each in findings))}: {condition}"
 
 
 def diff_text(survival: Survival) -> Iterator[str]:

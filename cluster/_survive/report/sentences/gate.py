@@ -77,7 +77,8 @@ def standing_text(standing: Standing, gate: Gate) -> str:
         return f"Worse: it now takes an entrance down, since {reason}."
     if standing.word == "worse" and standing.accepted:
         limit = standing.accepted.up_to
-        most = f"for up to {duration(limit)}" if limit else "as long as no Service is down"
+        harmed = standing.incident.service if standing.incident else "its workload"
+        most = f"for up to {duration(limit)}" if limit else f"as long as {harmed} is not down"
         return f"Worse: {standing.accepted.place} accepts it only {most}."
     if standing.word == "worse" and standing.before is None:
         return "Worse: the baseline has no such outage."
