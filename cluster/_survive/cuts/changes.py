@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 
 from cluster._survive.application.model import Ref, Workload
@@ -69,10 +70,18 @@ class _Attempt:
             return "unknown"  # it had been changed before this side's turn
         if self._change == ROLLOUT:
             return "works" if is_ready(workload) in self._held else "stalls"
-        # The replacement of a pod that was evicted meanwhile is not the further pod.
         pods = self._pods.get(workload.ref, [])
-        added = sum(began < pod.ready_since < self._healed for pod in pods)
+        births = sorted(pod.born for pod in pods if began < pod.ready_since < self._healed)
         if workload.ref.kind == "StatefulSet":  # it replaces no pod that is still terminating behind the cut
-            return "works" if added else "stalls"
-        evicted = sum(began < pod.deleted < self._healed for pod in pods)
-        return "works" if added > evicted else "stalls"
+            return "works" if births else "stalls"
+        evictions = [pod.deleted for pod in pods if began < pod.deleted]
+        return "works" if has_further_pod(births, evictions) else "stalls"
+
+
+def has_further_pod(births: Sequence[float], evictions: Sequence[float]) -> bool:
+    """Whether the pods that became ready, which were born at these ascending times, are more than replacements.
+
+    An eviction accounts for one pod that is born after it. So a pod that was born at 60 s is a further one, whatever
+    becomes of the replacement for an eviction at 75 s."""
+    in_order = sorted(evictions)
+    return any(count > bisect_right(in_order, born) for count, born in enumerate(births, 1))

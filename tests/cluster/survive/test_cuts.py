@@ -12,6 +12,7 @@ from cluster._survive.application.model import Ref
 from cluster._survive.application.options import Options
 from cluster._survive.cuts import autoscalers, page, plan, sentences, staging
 from cluster._survive.cuts.availability import availability_of
+from cluster._survive.cuts.changes import has_further_pod
 from cluster._survive.cuts.clock import Clock
 from cluster._survive.cuts.result import Answer, Availability, CutResult, Fate, Phase, Side, Span, WayBack, Worker
 from cluster._survive.cuts.study import study
@@ -344,3 +345,11 @@ def test_a_minority_shows_the_same_with_all_routine_and_the_usual_timers_of_the_
     for name, side in quick.sides.items():
         assert side.changes == whole.sides[name].changes
         assert side.services["web"].outcome == whole.sides[name].services["web"].outcome
+
+
+@pytest.mark.parametrize(
+    ("births", "evictions", "expected"),
+    [([60], [], True), ([60], [75], True), ([75], [75], False), ([61, 62], [61], True), ([75, 75], [75, 75], False)],
+)
+def test_only_an_earlier_eviction_makes_a_new_pod_a_replacement(births, evictions, expected):
+    assert has_further_pod(births, evictions) == expected
