@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
+from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import Application, Ref
 from cluster._survive.application.setup import Setup
@@ -20,7 +21,7 @@ from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.daemons import NoPriority, Quota, UnexplainedOnNodes
 from cluster._survive.causes.kinds.kind import Cause, Mend
 from cluster._survive.patches.proofs import Prover, RolloutChange, patch_file
-from cluster._survive.trials.daemon_faults import DAEMON_FAULTS
+from cluster._survive.trials.daemon_faults import BROKEN_ROLLOUT, DAEMON_FAULTS
 from cluster._survive.trials.harm import Harm
 
 _MOST_ROUNDS = 3
@@ -45,6 +46,21 @@ class DaemonProver:
 
     def prove(self, others: Sequence[Object]) -> None:
         """Tries the patches together with the `others` for Services, because the user will apply all at once."""
+        self._prove_in_rounds(others)
+        for lead in self._patched():
+            if lead.proof is None:
+                lead.mend = Mend.withheld(lead.mend.advice, "it could not be tried; ask again with the other patches")
+            elif BROKEN_ROLLOUT in lead.mend.guards:
+                self._warn_of_broken_versions(lead)
+
+    def _warn_of_broken_versions(self, lead: Lead) -> None:
+        """Only the last round counts, because a later patch may be the one that stops a broken version."""
+        harm = self.latest.get((BROKEN_ROLLOUT, lead.cause.workload))
+        if harm is not None and harm.outcome == "down" and harm.nodes == harm.of_nodes:
+            taken = f"In the run with this patch, a broken image took all {counted(harm.nodes, 'node')}."
+            _add_drawback(lead, f"{taken} To stop that, add a readiness probe or raise minReadySeconds.")
+
+    def _prove_in_rounds(self, others: Sequence[Object]) -> None:
         for number in range(1, _MOST_ROUNDS + 1):
             if not (fresh := [lead for lead in self._patched() if lead.proof is None]):
                 return
@@ -63,11 +79,8 @@ class DaemonProver:
             for lead in fresh:
                 lead.proof = self._proof(lead, outcomes)
             for change in filter(_loses_more, changes):
-                _add_drawback(_suspects(fresh, change.workload)[0], change)
+                _add_drawback(_suspects(fresh, change.workload)[0], _loss_of(change))
             self._uncover(outcomes.values())
-        for lead in self._patched():
-            if lead.proof is None:
-                lead.mend = Mend.withheld(lead.mend.advice, "it could not be tried; ask again with the other patches")
 
     def prove_diff(
         self, rendered: Application, changed: Collection[Ref], leads: Sequence[Lead], name: str
@@ -178,7 +191,10 @@ def _loses_more(change: RolloutChange) -> bool:
     return change.after is not None and change.after.failed > 2 * change.before.failed
 
 
-def _add_drawback(lead: Lead, change: RolloutChange) -> None:
+def _loss_of(change: RolloutChange) -> str:
     how = "goes down" if change.after and change.after.outcome == "down" else "loses more requests than before"
-    drawback = f"{lead.mend.drawback} The Service {change.service} {how} in a rollout."
-    lead.mend = replace(lead.mend, drawback=drawback.strip())
+    return f"The Service {change.service} {how} in a rollout."
+
+
+def _add_drawback(lead: Lead, sentences: str) -> None:
+    lead.mend = replace(lead.mend, drawback=f"{lead.mend.drawback} {sentences}".strip())

@@ -17,7 +17,7 @@ from cluster._survive.application.model import PROBES, Ref, Workload
 from cluster._survive.application.setup import Setup
 from cluster._survive.phrases import listed
 from cluster._survive.trials.faults import FAULTS, Course, Entry, Fault, is_ready, rollout_restart, rolls_out
-from cluster._survive.trials.scenarios import Trial, daemons_ready, document_of
+from cluster._survive.trials.scenarios import Trial, daemons_on, document_of
 
 NEW_NODE, FULL_NODE, PRESSURE, TAINT, REBOOT = "new-node", "full-node", "pressure", "taint", "reboot"
 ROLLOUT, BROKEN_ROLLOUT, LOST_NODE_ROLLOUT = "rollout", "broken-rollout", "lost-node-rollout"
@@ -247,7 +247,8 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     title = f"The nodes keep their DaemonSets' pods when {moment}"
     document = document_of(setup, name, title, [], timeline, fast=_is_fast(setup, kind))
     if not setup.is_running:
-        document["steadyState"]["conditions"] += daemons_ready(setup, setup.stage.workers)
+        # A rollout replaces at once all old pods that are ready but younger than minReadySeconds.
+        document["steadyState"]["conditions"] += daemons_on(setup, setup.stage.workers, "available")
     return Trial(name, fault, moment, tuple(refs), document, setup.is_running, setup.stage.file)
 
 

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.units import format_duration, parse_duration
@@ -74,17 +74,17 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
     document = document_of(setup, "first", "Every Service answers", clients, timeline, fast=False)
     topology = setup.stage.topology
     if not ways and topology and not topology.has_stated_zones:  # stated zones or Nodes may all be excluded on purpose
-        document["steadyState"]["conditions"] += daemons_ready(setup, 1)
+        document["steadyState"]["conditions"] += daemons_on(setup, 1, "ready")
     # Its report says why a Service does not answer.
     return Trial(
         "first", "", "nothing is broken", (), with_requests(document, rate=1.0), setup.is_running, setup.stage.file
     )
 
 
-def daemons_ready(setup: Setup, nodes: int) -> list[str]:
+def daemons_on(setup: Setup, nodes: int, state: Literal["ready", "available"]) -> list[str]:
     """Returns conditions for a steady state. Until the first node is Ready, a DaemonSet is rolled out without a pod."""
     refs = (daemon.ref for daemon in daemon_sets(setup.application))
-    return [f"daemonset {ref.namespace}/{ref.name} ready >= {nodes}" for ref in refs]
+    return [f"daemonset {ref.namespace}/{ref.name} {state} >= {nodes}" for ref in refs]
 
 
 def judge_trial(setup: Setup) -> Trial:

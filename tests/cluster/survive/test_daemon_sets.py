@@ -234,6 +234,12 @@ def test_the_main_container_is_the_one_that_is_broken_and_probed():
     assert broken_and_probed() == ["registrar", "registrar"]
 
 
+@pytest.mark.parametrize("fault", DAEMON_FAULTS)
+def test_a_fault_begins_when_every_node_has_an_available_pod(fault):
+    steady = trial_of(setup_of(agent(minReadySeconds=30), nodes=3), fault, [AGENT]).document["steadyState"]
+    assert "daemonset default/agent available >= 3" in steady["conditions"]
+
+
 def test_the_wait_for_a_rollout_grows_with_the_nodes():
     timeline = trial_of(setup_of(agent(minReadySeconds=30), nodes=100), "rollout", [AGENT]).document["timeline"]
     (end,) = timeline[2]["sequence"][1]["sequence"]
@@ -291,6 +297,12 @@ def proved(guard, requests):
 
 def test_a_patch_is_not_proved_by_an_unknown_run():
     assert [proved(guard, Harm()).proof.helped for guard in (BRIEF, None)] == [True, None]
+
+
+def test_a_patch_with_which_a_broken_image_took_every_node_says_so():
+    everywhere, limited = replace(LEFT, nodes=3, of_nodes=3), replace(LEFT, outcome="degraded", nodes=2, of_nodes=3)
+    assert "a broken image took all 3 nodes" in proved(everywhere, Harm()).mend.drawback
+    assert "took all" not in proved(limited, Harm()).mend.drawback
 
 
 def test_a_patch_does_not_harm_the_service_unnoticed():

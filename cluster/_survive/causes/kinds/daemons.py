@@ -89,7 +89,7 @@ def _with_more_at_once(mend: Mend, limit: int | str) -> Mend:
     if limit == 1:
         return mend
     nodes = "Two nodes" if limit == 2 else f"{limit} nodes" if isinstance(limit, int) else f"{limit} of the nodes"
-    cost = f"With maxUnavailable {limit}, a broken version takes more nodes before its rollout stops."
+    cost = f"With maxUnavailable {limit}, a broken version takes more nodes at once."
     return replace(
         mend, condition=f"{nodes} may lack its pod at the same time.", drawback=f"{mend.drawback} {cost}".lstrip()
     )
