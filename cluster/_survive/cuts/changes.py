@@ -12,9 +12,11 @@ from cluster._survive.cuts.result import AUTOSCALER, MAJORITY, MINORITY, ROLLOUT
 from cluster._survive.cuts.scenarios import lost_nodes
 from cluster._survive.phrases import grouped
 from cluster._survive.trials.faults import is_ready
-from cluster._survive.trials.observation import Observation
+from cluster._survive.trials.observation import Observation, PodLife
 
 Outcomes = Mapping[tuple[str, Ref], ChangeOutcome]
+_SCHEDULING = 1.0
+"""Seconds within which a pod gets a node, if one has room for it."""
 
 
 def outcomes_of(
@@ -74,14 +76,21 @@ class _Attempt:
         births = sorted(pod.born for pod in pods if began < pod.ready_since < self._healed)
         if workload.ref.kind == "StatefulSet":  # it replaces no pod that is still terminating behind the cut
             return "works" if births else "stalls"
+        if any(lacks_a_node(pod, self._healed) for pod in pods):  # a further pod may have taken a replacement's place
+            return "stalls"
         evictions = [pod.deleted for pod in pods if began < pod.deleted]
         return "works" if has_further_pod(births, evictions) else "stalls"
+
+
+def lacks_a_node(pod: PodLife, time: float) -> bool:
+    """Whether the pod still waits for a node at this time, although the scheduler has had its turn."""
+    return pod.born + _SCHEDULING < time <= min(pod.bound, pod.deleted)
 
 
 def has_further_pod(births: Sequence[float], evictions: Sequence[float]) -> bool:
     """Whether the pods that became ready, which were born at these ascending times, are more than replacements.
 
-    An eviction accounts for one pod that is born after it. So a pod that was born at 60 s is a further one, whatever
-    becomes of the replacement for an eviction at 75 s."""
+    An eviction accounts for one pod that is born after it. So a pod that was born at 60 s is a further one, even if
+    the replacement for an eviction at 75 s is still starting."""
     in_order = sorted(evictions)
     return any(count > bisect_right(in_order, born) for count, born in enumerate(births, 1))

@@ -12,7 +12,7 @@ from cluster._survive.application.model import Ref
 from cluster._survive.application.options import Options
 from cluster._survive.cuts import autoscalers, page, plan, sentences, staging
 from cluster._survive.cuts.availability import availability_of
-from cluster._survive.cuts.changes import has_further_pod
+from cluster._survive.cuts.changes import has_further_pod, lacks_a_node
 from cluster._survive.cuts.clock import Clock
 from cluster._survive.cuts.result import Answer, Availability, CutResult, Fate, Phase, Side, Span, WayBack, Worker
 from cluster._survive.cuts.study import study
@@ -353,3 +353,9 @@ def test_a_minority_shows_the_same_with_all_routine_and_the_usual_timers_of_the_
 )
 def test_only_an_earlier_eviction_makes_a_new_pod_a_replacement(births, evictions, expected):
     assert has_further_pod(births, evictions) == expected
+
+
+def test_a_replacement_that_is_only_starting_lacks_no_node():
+    web = Ref("Deployment", "default", "web")
+    pods = PodLife("starting", web, 75, bound=75), PodLife("just-made", web, 79.9), PodLife("pending", web, 75)
+    assert [pod.name for pod in pods if lacks_a_node(pod, 80)] == ["pending"]
