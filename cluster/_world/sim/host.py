@@ -166,6 +166,8 @@ class SimNetwork:
         """It gets the record and the packed body of each message that is sent."""
         self.on_note: Callable[[Record], None] | None = None
         """It gets each note of a host, in the turn of that host."""
+        self.note_watchers: list[Callable[[Record], None]] = []
+        """They get each note after `on_note`, and may end the run or the host."""
         self.unpack_shared: Callable[[bytes], Any] = lru_cache(_SHARED_VALUES)(unpack)
         loop.carry = self._arrive
 
@@ -204,6 +206,8 @@ class SimNetwork:
             self.record(noted)
             if self.on_note is not None:
                 self.on_note(noted)
+            for watcher in self.note_watchers:
+                watcher(noted)
 
     # ── messages ─────────────────────────────────────────────────────────────────────────────────────────────
 
