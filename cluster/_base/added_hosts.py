@@ -19,8 +19,19 @@ TRACEBACK = "traceback"
 """The event that has the `text` of the traceback of an exception that the user's code has not caught."""
 TASK_ENDED = "task-ended"
 """The event that has the `error` which has ended a task but not its host, and that error's `place`."""
-LOGGED = {PRINTED: "{text}", TRACEBACK: "{text}", TASK_ENDED: "a task has ended: {error}"}
+UNASKED = "operation-unasked"
+"""The event that a workload's call of this `kind` has timed out before the user's code first asked for that kind."""
+LOGGED = {
+    PRINTED: "{text}",
+    TRACEBACK: "{text}",
+    TASK_ENDED: "a task has ended: {error}",
+    UNASKED: "a client's {kind} has timed out, and this host has not called host.receive() for that kind",
+}
 """The line that each of these events gets in the host's log."""
+MESSAGE_KIND = re.compile(r"[\w.:-]{1,60}", re.ASCII)
+WRONG_ANSWER = "workload/wrong-answer"
+"""The kind of message by which a workload's client sends back the `problem` with the reply to its `call`. It is no
+MESSAGE_KIND, so no host of the user's can send it."""
 MOST_HOSTS = 200
 """Each is a process, and each machine of their own takes one of 255 addresses."""
 FIELDS = ("run", "at", "count", "args")

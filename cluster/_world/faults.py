@@ -24,6 +24,8 @@ ADDRESS = "address/"
 """And "address/IP:PORT" means a server outside of the cluster. Only a rule that names it acts on the way there."""
 OUTSIDE = "outside"
 """The machine of programs that connect to the cluster's Services from beside it."""
+LOCAL = "local_call"
+"""The machine of clients that reach a host as a local call would. No fault of the network acts on their messages."""
 
 
 class Link(NamedTuple):
@@ -33,6 +35,10 @@ class Link(NamedTuple):
     src_machine: str
     dst: str
     dst_machine: str
+
+    @property
+    def is_local_call(self) -> bool:
+        return LOCAL in (self.src_machine, self.dst_machine)
 
 
 @dataclass(frozen=True)
@@ -59,6 +65,8 @@ class Rule:
 
     def matches_link(self, link: Link) -> bool:
         """A rule between machines does not act on messages within one machine, unless it names the hosts."""
+        if link.is_local_call and not isinstance(self, KillAfter):
+            return False
         return self._one_way(link.src, link.src_machine, link.dst, link.dst_machine) or (
             self.both and self._one_way(link.dst, link.dst_machine, link.src, link.src_machine)
         )

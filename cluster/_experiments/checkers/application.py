@@ -72,7 +72,8 @@ class Application:
 def workloads_of_pods(run: Run) -> tuple[str, ...]:
     """Returns the names of the workloads whose operations are meant for pods."""
     asking = (workload_of(o) for o in run.operations if o.asks_service)
-    return tuple(dict.fromkeys((*run.meta.own_clients, *asking, *(c.workload for c in run.contacts if c.workload))))
+    programs = (name for name in run.meta.own_clients if name not in run.meta.called_hosts)
+    return tuple(dict.fromkeys((*programs, *asking, *(c.workload for c in run.contacts if c.workload))))
 
 
 def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory | None = None) -> Application:

@@ -158,7 +158,7 @@ class Grounds:
     def _with_sides(self, finding: Finding, case: _Case) -> Finding:
         """Returns an ok of operations with the sides of a partition on which the subject had clients."""
         needs, application = case.check.needs, case.subject.application
-        if finding.outcome != "ok" or not case.subject.about or not (needs.clients or needs.of_all_types):
+        if finding.outcome != "ok" or case.subject.about in ("", "added") or not (needs.clients or needs.of_all_types):
             return finding
         key = application, case.is_of_data
         if key not in self._sides:
@@ -274,9 +274,10 @@ class Grounds:
         needs, application = case.check.needs, case.subject.application
         if missing := self._missing(case, ok=True):
             return missing
-        if application is None:
-            return None
         judges_data = not needs.requests
+        if application is None:
+            idle = self._idle_client(case.own, each_kind=judges_data)
+            return idle or self._without_data(case.own if judges_data else ())
         unfair = fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
         if unfair and unfair.ground == "touch" and needs.requests:  # the same mistake, with a better remedy
             unfair = self.cuts.missing(application, case.options["site"]) or unfair
@@ -374,9 +375,9 @@ class Grounds:
         answered = {workload_of(o) for o in run.operations if o.outcome == "ok" and o.mode != FINAL_MODE}
         for o in run.operations:
             name, of_pods = workload_of(o), o.asks_service or o.workload in run.meta.own_clients
-            if of_pods and o.error and o.start < first - IN_FLIGHT and name not in answered:
+            if of_pods and o.error and o.start < first - IN_FLIGHT and name not in answered and name not in found:
                 text = f"the workload {name} was never answered, not even before the first fault ({o.error})"
-                found.setdefault(name, Missing("start", f"{COULD_NOT_START}: {text}"))
+                found[name] = Missing("start", f"{COULD_NOT_START}: {text}{own_clients.unasked_kinds(run, name)}")
         return found
 
     # ── the grounds of conditions ────────────────────────────────────────────────────────────────────────────

@@ -6,8 +6,10 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from cluster._base.added_hosts import UNASKED
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
+from cluster._world.journal import JOURNAL_SPOOLING
 
 GENERATORS = "generators"
 """The entry of `Run.finals` that has, for each workload with a generator, its "problem" or the time when it "ended"."""
@@ -53,8 +55,28 @@ def never_done(run: Run, workload: str, *, each_kind: bool) -> str:
     for kind, found in tried.items():
         if kind not in answered_at_last and all(o.outcome != "ok" for o in found):
             [(error, count)] = Counter(o.error for o in found).most_common(1)
+            if workload in run.meta.called_hosts:
+                text = f"your hosts answered no {kind} of the workload {workload} with ok ({count} x {error})"
+                return text + unasked_kinds(run, workload)
             return f"the client of the workload {workload} answered no {kind} with ok ({count} x {error})"
     return "" if tried else f"the client of the workload {workload} ended no operation"
+
+
+def unasked_kinds(run: Run, workload: str) -> str:
+    """Returns a clause about the workload's operations that no host has answered, and that one never asked for."""
+    if workload not in run.meta.called_hosts:
+        return ""
+    operations = [o for o in run.operations if o.workload == workload]
+    unanswered = {o.function for o in operations} - {o.function for o in operations if o.outcome == "ok"}
+    kinds: dict[str, str] = {}
+    for _, _, host, _, _, data in JOURNAL_SPOOLING.select(run.records, (UNASKED,)):
+        if data["kind"] in unanswered and host.rpartition("-")[0] == run.meta.called_hosts[workload]:
+            kinds.setdefault(data["kind"], host)
+    if not kinds:
+        return ""
+    host, wanted = next(iter(kinds.values())), ", ".join(f'"{kind}"' for kind in sorted(kinds))
+    remedy = ", or leave out cas with `options: {swaps: 0}`" if list(kinds) == ["cas"] else ""
+    return f"; {host} did not ask for such messages, so call host.receive({wanted}){remedy}"
 
 
 def never_read_back(run: Run, workload: str) -> str:
@@ -71,10 +93,10 @@ def never_read_back(run: Run, workload: str) -> str:
         return f"no {_GRANTS[type]} of the workload {workload} succeeded after {last:.1f} s; try a longer `settle`"
     if type == "custom" or (_saw_a_change(answered) if type in _OF_SUMS else _saw_a_write(run, answered)):
         return ""
-    return (
-        f"no read of the workload {workload} returned a value that was written; "
-        "check that its client performs the writes, and answers reads with what it found"
-    )
+    text = f"no read of the workload {workload} returned a value that was written"
+    if workload in run.meta.called_hosts:
+        return f"{text}; check that your hosts perform the writes, and answer reads with what they found"
+    return f"{text}; check that its client performs the writes, and answers reads with what it found"
 
 
 def _saw_a_write(run: Run, answered: Sequence[Operation]) -> bool:

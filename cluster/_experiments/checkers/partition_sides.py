@@ -188,7 +188,8 @@ def _one_of_each_site(operations: Iterable[Operation]) -> list[Operation]:
 
 
 def asks_pods(run: Run, operation: Operation) -> bool:
-    return operation.asks_service or operation.workload in run.meta.own_clients
+    name = operation.workload
+    return operation.asks_service or (name in run.meta.own_clients and name not in run.meta.called_hosts)
 
 
 def listed_sides(sides: Iterable[Names]) -> str:

@@ -89,16 +89,21 @@ class Subjects:
         if not (needs.clients or needs.of_all_types) or not (meta.asks_pods or meta.api_workloads):
             return self.part(check.about)
         read = self._workloads_read(check, options)
+        own = own_clients_read(self._run, check, options)
         of_pods = [name for name in read if name in (self.asking_pods if needs.of_all_types else ())]
-        if of_pods := of_pods or own_clients_read(self._run, check, options):
+        if of_pods := of_pods or [name for name in own if name not in meta.called_hosts]:
             return self.application(of_pods)
         if needs.requests and meta.asks_pods and not (self.asking_pods or (read and options["workload"])):
             return self.application()  # its clients have not got as far as a request
         return self.part("cluster" if read and set(read) <= set(meta.api_workloads) else check.about)
 
     def _judges_added(self, check: Check, options: Options) -> bool:
-        """The user's own check does, unless it is meant for the operations of a workload."""
+        """The user's own check does, unless it is meant for the operations of a workload. So does any check of
+        operations if it reads a workload that calls those hosts, and none that asks pods."""
         meta = self._run.meta
+        read = own_clients_read(self._run, check, options) if meta.called_hosts else []
+        if read and all(name in meta.called_hosts for name in read):
+            return True
         return bool(meta.added) and check.needs.any_workload and not (meta.asks_pods or options.values.get("workload"))
 
     def _workloads_read(self, check: Check, options: Options) -> list[str]:
@@ -114,6 +119,8 @@ class Subjects:
         asked, meta = event.condition or AskedCondition(""), self._run.meta
         if event.about != "operations":
             return self.part("store" if asked.subject in ("store", "replicas") else "cluster")
+        if asked.name in meta.called_hosts or (meta.called_hosts and not asked.name and not meta.asks_pods):
+            return self.added()
         if meta.asks_pods and (asked.name in ("", *self.asking_pods) or not self.asking_pods):
             return self.application([asked.name] if asked.name else ())
         return self.part("cluster" if asked.name in meta.api_workloads else "store")

@@ -399,6 +399,7 @@ class Runner:
             stand_ins=scenario.stand_ins,
             own_images=scenario.own_images if context.environment.name == "sim" else (),
             own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
+            called_hosts={w.name or w.type: w.client.hosts for w in scenario.workloads if w.client and w.calls_hosts},
             programs=upstream_programs(context.spec),
             labs=tuple(labs_in(context.spec.replace)),
             scheduler_config=context.spec.scheduler_config,

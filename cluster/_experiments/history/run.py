@@ -75,7 +75,7 @@ class Meta:
     own_images: tuple[str, ...] = ()
     """The names of built-in images under which the user had an image of their own. Only a simulated run has any."""
     own_clients: Mapping[str, str] = field(default_factory=dict)
-    """The type of each workload whose operations a program of the user performed, by the workload's name."""
+    """The type of each workload whose operations a program or hosts of the user performed, by the workload's name."""
     programs: Mapping[str, str] = field(default_factory=dict)
     """The hosts that ran one of Kubernetes' own programs, each with the name of that program."""
     scheduler_config: Mapping[str, Any] = field(default_factory=dict)
@@ -124,6 +124,8 @@ class Meta:
     """The mechanisms that the scenario means to test."""
     replaced: tuple[str, ...] = ()
     """The components and hosts for which another program has run."""
+    called_hosts: Mapping[str, str] = field(default_factory=dict)
+    """The kind of added hosts that performed the operations, for those of the `own_clients` that had no program."""
 
 
 @dataclass(frozen=True)

@@ -1,16 +1,18 @@
-"""The faults, themes and settings for hosts that run the user's own functions. The checks are the user's too.
+"""The faults, themes and settings for hosts that run the user's own functions. The checks are the user's too,
+or those of the workloads that call these hosts.
 
 Nothing is known of the program's timeouts, so the lengths of faults are spread over two orders of magnitude.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from random import Random
 from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._experiments.hunt.catalogue import Catalogue, Entry, Fault, Stage, Theme
+from cluster._experiments.scenario.own_client import checks_of_hunt
 from cluster._experiments.scenario.yaml_source import suggest
 
 Entries = Callable[[Random, Stage], list[Entry]]
@@ -156,9 +158,13 @@ _THEMES = {
 }
 
 
+def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
+    return checks_of_hunt(stage.get("workloads", ()))
+
+
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
-    if not stage.get("checks"):
-        remedy = "add `checks: [{own: {run: check.py:judge}}]`"
+    if not stage.get("checks") and not (stage.adds_checks() and _checks(stage, ())):
+        remedy = "add `checks: [{own: {run: check.py:judge}}]`, or a workload with `client: {hosts: KIND}`"
         raise UsageError("only you know what your hosts promise", place=stage.place_of("checks"), remedy=remedy)
     return {
         "nemesis.for": rng.choice((5.0, 10.0, 20.0)),
@@ -168,4 +174,4 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     }
 
 
-CATALOGUE = Catalogue("cluster with added hosts", _FAULTS, _THEMES, _settings, lambda stage, entries: ())
+CATALOGUE = Catalogue("cluster with added hosts", _FAULTS, _THEMES, _settings, _checks)

@@ -20,8 +20,7 @@ from cluster._experiments.hunt.catalogue import Catalogue, CutIn, Entry, Scope, 
 from cluster._experiments.hunt.fault_model import all_groups, key_of, model_of, names_of, readiness_of
 from cluster._experiments.hunt.plan import Move
 from cluster._experiments.hunt.pod_faults import FAULTS, OVERLAPPING, RECORDED, has_own_data
-from cluster._experiments.scenario.own_client import usual_checks
-from cluster._experiments.scenario.sections import WORKLOAD
+from cluster._experiments.scenario.own_client import checks_of_hunt
 from cluster._kubernetes.api.meta import list_or_empty, name_of
 
 _RECOVERY_LIMIT = 45
@@ -84,18 +83,7 @@ def _names_machines(stage: Stage) -> bool:
 
 
 def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
-    workloads = [each for each in stage.get("workloads", ()) if "client" in each]
-    names = {
-        name: None
-        for each in workloads
-        for name in usual_checks(each["type"], each.get("clients", WORKLOAD["clients"].default))
-    }
-    # A run counts under its first violated check, and a loss explains most of the anomalies that follow it.
-    checks: list[str | Entry] = []
-    for name in sorted(names, key=lambda name: name != "lost-writes"):
-        # The user has not asked for this check, so clients that all ask one pod must not make each run unknown.
-        checks.append({name: {"pods": 1}} if name == "replicas-agree" else name)
-    return [*checks, "steady-state"]
+    return [*checks_of_hunt(stage.get("workloads", ())), "steady-state"]
 
 
 def _course(stage: Stage, lanes: Sequence[Sequence[tuple[Move, Sequence[Entry]]]]) -> dict[str, Any]:

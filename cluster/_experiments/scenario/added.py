@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator
 from cluster._base.added_hosts import HOSTS, AddedHosts, check_placement
 from cluster._base.config import default_pack
 from cluster._base.errors import UsageError
+from cluster._experiments.scenario import own_client
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
 from cluster._experiments.scenario.parse_context import ParseContext
@@ -66,16 +67,22 @@ def action_problem(step: Step, shape: ClusterShape) -> tuple[str, str] | None:
 def validate(scenario: Scenario, reading: ParseContext) -> None:
     shape = scenario.shape
     for workload, where in reading.workloads:
-        if shape.only == HOSTS:
-            remedy = "add a client as a further host, which records its results with host.decide()"
-            reading.problems.add(where, f"workload {workload.type} {_ALONE}", remedy)
-        elif (workload.name or workload.type) in shape.add:
+        label = workload.name or workload.type
+        if shape.only == HOSTS and not workload.calls_hosts:
+            remedy = f"let your hosts perform it, with `client: {{hosts: {next(iter(shape.add), 'KIND')}}}`"
+            text = f"workload {workload.type} {_ALONE}"
+            reading.problems.add(where, text, remedy if workload.type in own_client.TYPES else _WHOLE)
+        elif label in shape.add or f"{label}-client" in shape.add:
             reading.problems.add(where, "its clients would have the names of added hosts", "give it another `name`")
     if shape.only != HOSTS:
         return
+    subjects = (*_SUBJECTS, "operations") if reading.workloads else _SUBJECTS
     for condition, where in reading.conditions:
-        if condition.subject not in _SUBJECTS:
+        if condition.subject not in subjects:
             reading.problems.add(where, f"{condition.text!r} {_ALONE}", _WHOLE)
     for check, where in reading.checks:
+        known = (reading.known or {}).get(check.check)
+        if reading.workloads and (known is None or "operations" in known.looks_at):
+            continue
         if check.check not in _CHECKS:
             reading.problems.add(where, f"{check.check} has nothing to judge {_ALONE}", "own: {run: check.py:judge}")

@@ -357,11 +357,14 @@ def _variables(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, str]
 
 def _client(_: FieldSpec, part: YamlPart, reading: ParseContext) -> OwnClient:
     if not part.is_mapping:
-        remedy = "such as {use: redis} or {command: [python3, client.py]}"
+        remedy = "such as {use: redis}, {command: [python3, client.py]} or {hosts: server}"
         raise UsageError(f"{part.describe_type()} where a mapping is meant", remedy=remedy)
     found, given = parse_mapping(CLIENT, part, reading), part.fields()
-    if ("command" in given) == ("use" in given):
-        raise UsageError("a client needs either `command` or `use`", remedy="write exactly one of the two")
+    if sum(name in given for name in ("command", "use", "hosts")) != 1:
+        raise UsageError("a client needs either `command`, `use` or `hosts`", remedy="write exactly one of the three")
+    for name in ("env", "pod", "container") if "hosts" in given else ():
+        if name in given:
+            raise UsageError(f"`{name}` is for a program, and `hosts` starts none", remedy=f"leave out `{name}`")
     if "use" in given and "pod" in given:
         raise UsageError("a ready client cannot run in a pod", remedy="leave out `pod`, and name machines with `at`")
     if "container" in given and "pod" not in given:

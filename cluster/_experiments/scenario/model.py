@@ -240,7 +240,8 @@ class ClusterShape:
 class OwnClient:
     """A program that performs a workload's operations on the user's system: `command`, or the ready client `use`.
 
-    It runs in `container` of a `pod`, or else on a machine, in `folder`. `within` limits the wait for its start."""
+    It runs in `container` of a `pod`, or else on a machine, in `folder`. `within` limits the wait for its start.
+    With `hosts` there is no program, and the added hosts of that kind get the operations as calls."""
 
     command: tuple[str, ...] = ()
     use: str = ""
@@ -249,6 +250,7 @@ class OwnClient:
     container: str = ""
     within: float = 20.0
     folder: str = field(default="", compare=False)
+    hosts: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -283,6 +285,16 @@ class Workload:
     def asks_service(self) -> bool:
         """Whether its clients send requests to a Service or an Ingress."""
         return self.type in ("http", "tcp")
+
+    @property
+    def calls_hosts(self) -> bool:
+        """Whether added hosts perform its operations."""
+        return self.client is not None and bool(self.client.hosts)
+
+    @property
+    def runs_program(self) -> bool:
+        """Whether its `client` is a program, which needs real processes."""
+        return self.client is not None and not self.client.hosts
 
 
 @dataclass(frozen=True, slots=True)

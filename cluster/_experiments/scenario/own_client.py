@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from importlib.util import find_spec
 from typing import Any
 
@@ -11,7 +11,8 @@ from cluster._experiments.scenario.federation import member_shape
 from cluster._experiments.scenario.limits import MAX_OWN_CLIENTS
 from cluster._experiments.scenario.model import Scenario, Workload
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
-from cluster._experiments.scenario.sections import WORKLOADS
+from cluster._experiments.scenario.sections import WORKLOAD, WORKLOADS
+from cluster._experiments.scenario.yaml_source import suggest
 
 TYPES = ("register", "append", "lock", *(name for name, spec in WORKLOADS.items() if spec.needs_client))
 MAX_BANKS = 100
@@ -32,6 +33,22 @@ def usual_checks(type: str, clients: int) -> list[str]:
     return [name for name in USUAL_CHECKS.get(type, ()) if clients > 1 or name != "replicas-agree"]
 
 
+def checks_of_hunt(workloads: Iterable[Mapping[str, Any]]) -> list[str | dict[str, Any]]:
+    """Returns the checks for those of the workloads that have a client. Both are written as in a file."""
+    names = {
+        name: None
+        for each in workloads
+        if "client" in each
+        for name in usual_checks(each["type"], each.get("clients", WORKLOAD["clients"].default))
+    }
+    # A run counts under its first violated check, and a loss explains most of the anomalies that follow it.
+    checks: list[str | dict[str, Any]] = []
+    for name in sorted(names, key=lambda name: name != "lost-writes"):
+        # The user has not asked for this check, so clients that all ask one pod must not make each run unknown.
+        checks.append({name: {"pods": 1}} if name == "replicas-agree" else name)
+    return checks
+
+
 def option_of(workload: Workload, name: str) -> Any:
     return workload.options.get(name, WORKLOADS[workload.type].options[name].default)
 
@@ -40,9 +57,14 @@ def problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]
     """Yields each mistake that concerns a workload's client or generator, with the remedy."""
     if workload.client is not None:
         yield from _type_problems(workload, workload.client.use)
-        yield from _place_problems(workload, scenario)
+        yield from (_host_problems if workload.calls_hosts else _place_problems)(workload, scenario)
+        label = workload.name or workload.type
+        if sum(label == (other.name or other.type) for other in scenario.workloads) > 1:
+            yield f"checks cannot tell this workload from another one called {label!r}", "give it a `name`"
     elif WORKLOADS[workload.type].needs_client:
         remedy = "add `client: {command: [python3, client.py]}`, as docs/reference/your-client.md describes"
+        if scenario.shape.add:
+            remedy = f"add `client: {{hosts: {next(iter(scenario.shape.add))}}}`, so that your hosts perform it"
         yield f"workload {workload.type} needs a client that performs it on your system", remedy
     yield from own_programs.generator_problems(workload, scenario)
 
@@ -69,9 +91,20 @@ def _place_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[st
         yield "a client runs either in a `pod` or `at` a machine", "leave out one of the two"
     if workload.clients > MAX_OWN_CLIENTS:
         yield f"{workload.clients} clients would be as many processes", f"at most {MAX_OWN_CLIENTS}"
-    label = workload.name or workload.type
-    if sum(label == (other.name or other.type) for other in scenario.workloads) > 1:
-        yield f"checks cannot tell this workload from another one called {label!r}", "give it a `name`"
+
+
+def _host_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    assert workload.client is not None
+    kind, added = workload.client.hosts, list(scenario.shape.add)
+    if kind not in added:
+        remedy = suggest(kind, added) if added else f"cluster: {{add: {{{kind}: {kind}.py:run}}}}"
+        yield f"client.hosts: no hosts {kind!r} are added", remedy
+    if workload.at:
+        yield "each client is beside the host that it calls", "leave out `at`"
+    if workload.reads != WORKLOAD["reads"].default:
+        yield "a request does not tell a host the mode `reads`", "leave it out, and give your hosts `args`"
+    if workload.clients > MAX_OWN_CLIENTS:
+        yield f"{workload.clients} clients would each read all keys in the end", f"at most {MAX_OWN_CLIENTS}"
 
 
 def missing_extras(scenario: Scenario) -> list[str]:

@@ -174,7 +174,7 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     ),
     "timeout": FieldSpec("duration", "how long a client waits for an answer", Workload("", "").timeout),
     "options": FieldSpec("mapping", "options of the type", {}),
-    "client": FieldSpec("client", "a program that performs the operations on your system"),
+    "client": FieldSpec("client", "a program that performs the operations on your system, or your own hosts"),
     "generator": FieldSpec("program", "a function (FILE.py:FUNCTION) or a command (a list) that draws the operations"),
     "final": FieldSpec("program", "the same for what each client of a `custom` workload performs after healing"),
     "cluster": FieldSpec("word", "member of a federation that the clients use; default: the hub", ""),
@@ -183,6 +183,7 @@ WORKLOAD: Mapping[str, FieldSpec] = {
 CLIENT: Mapping[str, FieldSpec] = {
     "command": FieldSpec("command", "the program and its arguments, as a list", ()),
     "use": FieldSpec("word", "a ready client, instead of `command`", "", choices=tuple(READY_CLIENTS)),
+    "hosts": FieldSpec("word", "a kind of added hosts that get the operations as calls, instead of `command`", ""),
     "env": FieldSpec("variables", "environment variables of the program", {}),
     "pod": FieldSpec("target", "pods in which the clients run, in turn; default: they run on the machines of `at`"),
     "container": FieldSpec("word", "container of these pods; default: the first", ""),

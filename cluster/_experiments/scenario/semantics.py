@@ -162,7 +162,7 @@ def _patched_variables(reading: ParseContext) -> None:
 def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     """Those of its worlds in which all its workloads and actions can run."""
     needs = [WORKLOADS[workload.type].worlds for workload in scenario.workloads]
-    needs += [("proc",) for workload in scenario.workloads if workload.client]
+    needs += [("proc",) for workload in scenario.workloads if workload.runs_program]
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.entries)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
     needs += [("proc",)] if scenario.real_images or scenario.shape.charts or programs_of(scenario.shape) else []
@@ -347,7 +347,7 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
         for option, addon in (("host", "ingress"), ("resolve", "dns")):
             if workload.options.get(option) and addon not in scenario.shape.addons:
                 reading.problems.add(part, f"the option {option} needs an add-on", f"cluster.addons: [{addon}]")
-        if scenario.shape.members and not workload.cluster and (workload.asks_service or workload.client):
+        if scenario.shape.members and not workload.cluster and (workload.asks_service or workload.runs_program):
             text = f"workload {workload.type} needs pods that answer, and a hub runs none"
             reading.problems.add(part, text, f"name a member, as in `cluster: {next(iter(scenario.shape.members))}`")
             continue

@@ -63,7 +63,7 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
 
 def _needs_real_pods(scenario: Scenario) -> bool:
     shape = scenario.shape
-    asked = (each.asks_service or each.client or each.type == COMMAND for each in scenario.workloads)
+    asked = (each.asks_service or each.runs_program or each.type == COMMAND for each in scenario.workloads)
     has_programs = scenario.real_images or shape.charts or any(name in POD_ADDONS for name in shape.addons)
     return bool(any(asked) or has_programs or any(queries(scenario)))
 

@@ -353,7 +353,7 @@ def world_for_seeds(scenario: Scenario, wanted: str) -> str:
     """Returns the world of a campaign or a sweep, which is simulated unless it needs the user's programs in pods."""
     if wanted:
         return world_for(scenario, wanted, "--world")
-    return "proc" if states_fault_model(scenario) or any(each.client for each in scenario.workloads) else "sim"
+    return "proc" if states_fault_model(scenario) or any(each.runs_program for each in scenario.workloads) else "sim"
 
 
 def pod_network_of_hunt(scenario: Scenario, file: str, world: str) -> str:

@@ -32,7 +32,9 @@ def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) 
     manifests = (all_objects(shape), [step.args for step in walk_steps(scenario.entries)])
     wanted = shape.dns
     if wanted is None:
-        has_programs = bool(shape.charts) or any(each.client or each.type == COMMAND for each in scenario.workloads)
+        has_programs = bool(shape.charts) or any(
+            each.runs_program or each.type == COMMAND for each in scenario.workloads
+        )
         wanted = has_programs or _may_look_up_names(manifests, Registry(registry))
     workers = spec.workers + sum(each.member.workers for each in (shape.members or {}).values())
     if spec.dns or not wanted or spec.pack or not workers or environment.runtime == "simulated":

@@ -20,12 +20,12 @@ from cluster._experiments.execution.workloads.own_operations import Request
 from cluster._experiments.execution.workloads.own_process import (
     ClientProcess,
     ErrorLog,
-    NoAnswer,
     containers_of,
     on_machine,
     variables_of,
 )
 from cluster._experiments.execution.workloads.own_protocol import Answer, request_for
+from cluster._experiments.execution.workloads.own_transport import NoAnswer
 from cluster._experiments.execution.workloads.own_types import OWN_TYPES
 from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.history.crash_states import NO_ANSWER, NO_RESTART, NO_START, NO_WRITE, NOT_KEPT

@@ -101,8 +101,9 @@ class WorkloadClient:
     def key_ending_in(self, ending: int | str) -> str:
         """Returns one of the workload's keys, which are those of another workload if it has the option `keysOf`."""
         name = self.workload.options.get("keysOf") or self.workload.name or self.workload.type
-        prefix = f"{object_name(name)}-{self.key_tag}" if self.key_tag else name
-        return f"{prefix}-{ending}"
+        if self.key_tag:
+            return f"{object_name(name)}-{self.key_tag}-{ending}"
+        return f"{object_name(name) if self.workload.calls_hosts else name}-{ending}"
 
     def unique_value(self) -> int:
         """A value that is written only once in the run."""

@@ -26,6 +26,7 @@ from cluster._experiments.execution.workloads.own_protocol import (
     one_line,
     parse_answer,
 )
+from cluster._experiments.execution.workloads.own_transport import NoAnswer
 from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.scenario.model import OwnClient, Workload
 from cluster._experiments.scenario.own_client import option_of
@@ -41,10 +42,6 @@ GLANCE = 0.01
 """Seconds between two looks at whether a new process has read its first request."""
 GONE_WITHIN = 5.0
 """Seconds for which the end of a process is awaited."""
-
-
-class NoAnswer(Exception):
-    """A process could not be started, or has ended."""
 
 
 class ErrorLog:

@@ -1,4 +1,4 @@
-"""The lines that Capstan exchanges with a workload's own client. docs/reference/your-client.md describes them."""
+"""The requests and answers of a workload's own client, which docs/reference/your-client.md describes."""
 
 from __future__ import annotations
 
@@ -42,6 +42,19 @@ def parse_answer(line: bytes, request: Mapping[str, Any], workload: Workload) ->
         raise ProtocolError("is not a JSON object; write everything but answers to standard error")
     if not is_number(data.get("id")) or data["id"] != request["id"]:
         raise ProtocolError(f'lacks "id": {request["id"]}; answer each request once, with its id')
+    return _answer(data, request, workload)
+
+
+def answer_in_reply(body: Any, request: Mapping[str, Any], workload: Workload) -> Answer:
+    """Returns what a host's reply says about the request. The call ties the two together, so it needs no id."""
+    if not isinstance(body, dict):
+        raise ProtocolError('is not a dict such as {"type": "ok", "value": ...}')
+    if "id" in body and not (is_number(body["id"]) and body["id"] == request["id"]):
+        raise ProtocolError(f'has another "id" than its request, which has {request["id"]}')
+    return _answer(body, request, workload)
+
+
+def _answer(data: Mapping[str, Any], request: Mapping[str, Any], workload: Workload) -> Answer:
     if data.get("type") not in OUTCOMES:
         raise ProtocolError('needs a "type" that is "ok", "fail" or "unknown"')
     if data["type"] != "ok":

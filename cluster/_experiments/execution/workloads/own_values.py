@@ -127,3 +127,5 @@ def as_text(value: Any) -> str:
         return json.dumps(value, sort_keys=True, allow_nan=False)
     except (ValueError, RecursionError):
         raise ProtocolError('has a "value" with too large a number, or nested too deeply') from None
+    except TypeError:
+        raise ProtocolError('has a "value" that is no JSON, as with bytes or with keys of several types') from None

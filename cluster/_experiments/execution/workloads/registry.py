@@ -99,15 +99,15 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
     for text, remedy in computed_options.problems(workload, [world]):
         raise UsageError(text, place=workload.place, remedy=remedy)
     _check_own_client(workload, scenario, world)
-    return found if workload.client is None else replace(found, asks_pods=True)
+    return replace(found, asks_pods=True) if workload.runs_program else found
 
 
 def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> None:
-    if workload.client is not None and world != "proc":
+    if workload.runs_program and world != "proc":
         raise UsageError(own_client.NOT_SIMULATED, place=workload.place, remedy="run it with --world proc")
     for text, remedy in own_client.problems(workload, scenario):
         raise UsageError(text, place=workload.place, remedy=remedy)
-    if workload.client is None:
+    if workload.client is None or workload.calls_hosts:
         return
     if extras := own_client.missing_extras(scenario):
         remedy = install_command(extras)

@@ -21,6 +21,7 @@ from cluster._experiments.scenario.model import COMMAND, Workload
 from cluster._experiments.scenario.target import EVERY_SIDE
 from cluster._kubernetes.api.federation.names import imported_service
 from cluster._kubernetes.topology import apiservers
+from cluster._world.faults import LOCAL
 from cluster._world.host import Address
 
 if TYPE_CHECKING:
@@ -88,7 +89,7 @@ class WorkloadRunner:
                 if "." in label and self.context.spec.federation:  # a dot in a host's name would name a cluster
                     label = object_name(label)
                 name, site = f"{plain_name(label)}-client-{number}", sites[number % len(sites)] if sites else ""
-                rpc = await context.connect(name, site or CLIENTS)
+                rpc = await context.connect(name, LOCAL if workload.calls_hosts else site or CLIENTS)
                 self._note_machine(workload, name, site or CLIENTS)
                 rng = self.context.rng(f"workload/{name}")
                 serial = len(self._clients)
@@ -102,7 +103,7 @@ class WorkloadRunner:
         for own in self._own:
             await own.start([client for client, _ in self._clients if client.workload is own.workload])
         for client, _ in self._clients:
-            self._note_machine(client.workload, client.name, client.site or CLIENTS)  # those in pods
+            self._note_machine(client.workload, client.name, client.site or CLIENTS)  # those in pods and beside hosts
             if client.workload.generator is not None and client.number == 0:
                 await self._start_generator(client)
         self.context.unplaced_clients = self._unplaced()

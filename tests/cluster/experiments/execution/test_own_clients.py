@@ -12,6 +12,7 @@ from cluster._experiments.execution.context import RunContext, RunEnvironment, c
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.workloads import own as own_workload
+from cluster._experiments.execution.workloads import own_program
 from cluster._experiments.execution.workloads.client import WorkloadClient
 from cluster._experiments.execution.workloads.own_protocol import Answer, ProtocolError, parse_answer
 from cluster._experiments.scenario.model import Workload
@@ -117,8 +118,8 @@ def availability(monkeypatch, *, start, outage, refuses=False):
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(own.run_client(client), 100)
 
-    monkeypatch.setattr(own_workload, "ClientProcess", Process)
-    monkeypatch.setattr(own_workload, "containers_of", no_containers)
+    monkeypatch.setattr(own_program, "ClientProcess", Process)
+    monkeypatch.setattr(own_program, "containers_of", no_containers)
     with SimWorld(0) as world:
         log = RunLog(world.time)
         world.run(main())

@@ -17,7 +17,7 @@ from cluster._experiments.execution.context import RunContext, RunEnvironment, c
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.workloads import own as own_workload
-from cluster._experiments.execution.workloads import own_process
+from cluster._experiments.execution.workloads import own_process, own_program
 from cluster._experiments.execution.workloads.client import WorkloadClient
 from cluster._experiments.execution.workloads.own_protocol import parse_answer
 from cluster._experiments.execution.workloads.own_types import OWN_TYPES
@@ -138,7 +138,7 @@ def play(monkeypatch):
             await own.read_finally()
 
         monkeypatch.setattr(own_process.Command, "start", start)
-        monkeypatch.setattr(own_workload, "containers_of", lambda socket: asyncio.sleep(0, []))
+        monkeypatch.setattr(own_program, "containers_of", lambda socket: asyncio.sleep(0, []))
         with SimWorld(0) as world:
             log = RunLog(world.time)
             world.run(main())

@@ -46,8 +46,8 @@ def test_it_is_written_as_it_was_read(client, tmp_path):
     ("fields", "more", "said"),
     [
         ("client: redis", "", "such as {use: redis}"),
-        ("client: {}", "", "either `command` or `use`"),
-        ("client: {use: redis, command: [x]}", "", "either `command` or `use`"),
+        ("client: {}", "", "either `command`, `use` or `hosts`"),
+        ("client: {use: redis, command: [x]}", "", "either `command`, `use` or `hosts`"),
         ("client: {use: postgresql}", "", "postgres"),
         ("client: {command: python3 client.py}", "", "such as [python3, client.py]"),
         ("client: {command: []}", "", "begins with a program"),
