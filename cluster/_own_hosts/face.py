@@ -21,12 +21,14 @@ from cluster._own_hosts.guard import Guard
 from cluster._own_hosts.inbox import Inbox
 from cluster._own_hosts.limits import UNRECEIVED, Piles, in_mib
 from cluster._own_hosts.mistakes import own_line
+from cluster._own_hosts.showing import OwnState
 from cluster._world import host as world
 from cluster._world import wire
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import Aspect, Decision, Earlier, Received, Silence, Started, Trigger, record, saw
 from cluster._world.rpc import Rpc
 from cluster._world.rpc_batching import REPLY_SUFFIX
+from cluster._world.shown_states import STATE
 
 if TYPE_CHECKING:
     from cluster._own_hosts.api import Api
@@ -106,6 +108,7 @@ class Host:
         self._calls: dict[int, asyncio.Future[world.Envelope]] = {}
         self._to_clients: world.Receiver | None = None
         self._decisions = 0
+        self._state = OwnState()
         host.bus.listen(self._deliver)
 
     def hosts(self, kind: str = "") -> list[str]:
@@ -200,6 +203,17 @@ class Host:
         line = self._sent_at.get(kind) or self._guard.waiting_at()
         self._inbox.clear()  # the simulator keeps an ended host for a while
         self._guard.fail(UsageError(text, remedy="call host.receive() for them").with_traceback(line))
+
+    # ── states ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def show(self, /, **values: Any) -> None:
+        """Publishes parts of this host's state, for invariants, targets and reports. Other names keep their values.
+
+        Only changes are recorded, so it may be called after every message."""
+        difference = self._state.update(values)
+        if difference is not None:
+            self._piles.add_record(len(wire.pack(difference)))
+            self._host.note(STATE, difference)
 
     # ── decisions ────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -46,14 +46,19 @@ class Program:
         self._path = Path(file)
         self._guard, self._write, self._now = guard, write, now
         self._sources: dict[str, list[str]] = {}
+        self._texts: dict[str, bytes] = {}
         self._place = self._path.name
         """The place of an error that has passed none of the user's lines."""
         self._modules: dict[str, ModuleType] = {}
         own = {GUARD: guard, "__import__": self._import, "print": self._print, "input": _refuse_input}
         self._builtins = {**vars(builtins), **own}
 
-    def mistake(self, error: BaseException) -> OwnCodeError:
-        return mistake_of(error, self._sources, self._place)
+    def mistake(self, error: BaseException, otherwise: str = "") -> OwnCodeError:
+        return mistake_of(error, self._sources, otherwise or self._place)
+
+    def texts(self) -> tuple[tuple[str, bytes], ...]:
+        """Returns the path and the text of each file that has been executed."""
+        return tuple(self._texts.items())
 
     def traceback_text(self, error: BaseException) -> str:
         return traceback_text(error, self._sources)
@@ -67,7 +72,7 @@ class Program:
         if given := in_memory.registered(str(self._path)):
             function = in_memory.Namespace(given, self._builtins, self._own_module, self._sources).copy(given)
         else:
-            function = self._function_in_file(name)
+            function = self.function_in_file(name, "async def {}(host):")
         self._place = place_at(function.__code__.co_filename, function.__code__.co_firstlineno)
         try:
             bound = _checked_arguments(function, arguments)
@@ -75,7 +80,8 @@ class Program:
             raise self.mistake(error) from None
         return lambda host: function(host, **bound)
 
-    def _function_in_file(self, name: str) -> Any:
+    def function_in_file(self, name: str, form: str) -> Any:
+        """Executes the file, and returns its function. `form` is the first line of such a one. Raises UsageError."""
         if not self._path.is_file():
             raise UsageError("there is no such file", place=str(self._path), remedy="name it as FILE.py:FUNCTION")
         try:
@@ -84,14 +90,16 @@ class Program:
             raise self.mistake(error) from None
         function = getattr(module, name, None)
         if not inspect.isfunction(function):
-            offered = [each for each, value in vars(module).items() if inspect.iscoroutinefunction(value)]
+            functions = {each: value for each, value in vars(module).items() if inspect.isfunction(value)}
+            waits = form.startswith("async")
+            offered = [each for each, value in functions.items() if inspect.iscoroutinefunction(value) is waits]
             near = difflib.get_close_matches(name, offered, n=1, cutoff=0)
-            remedy = f"did you mean {near[0]!r}?" if near else f"write `async def {name}(host):`"
+            remedy = f"did you mean {near[0]!r}?" if near else f"write `{form.format(name)}`"
             raise OwnCodeError(f"there is no function {name!r}", place=self._path.name, remedy=remedy)
         return function
 
     def _execute(self, path: Path) -> ModuleType:
-        source = path.read_bytes()
+        source = self._texts[str(path)] = path.read_bytes()
         note_source(str(path), source)
         self._sources[str(path)] = [line.decode(errors="replace") for line in source.splitlines()]
         module = self._modules[path.stem] = ModuleType(f"capstan_own_{path.stem}")

@@ -19,6 +19,7 @@ from cluster._experiments.checkers.measures import measures_of
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.host_states import is_unfinished
 from cluster._experiments.history.own_hosts import ended_tasks
 from cluster._experiments.history.run import Run, TimelineEvent
 from cluster._experiments.hunt.realizing import for_seed, plan_of, realize
@@ -101,7 +102,7 @@ def _findings(run: Run, verdict: Verdict) -> tuple[str, ...]:
         return tuple(dict.fromkeys((*exact, *(each.check for each in wrong))))
     if verdict.failed_event is not None:
         return (_for_any_host(_kind_of(verdict.failed_event)),)
-    if run.meta.raised or not (run.meta.complete or verdict.could_not_start):
+    if run.meta.raised or (is_unfinished(run) and not verdict.could_not_start):
         return (f"the run did not finish: {_for_any_host(run.meta.problem_kind or run.meta.problem)}",)
     return ()
 

@@ -19,6 +19,7 @@ from cluster._experiments.checkers import (
     partial_cuts,
     raft,
     run_validity,
+    state_rules,
 )
 from cluster._experiments.checkers.checker import (
     COULD_NOT_START,
@@ -77,6 +78,7 @@ from cluster._experiments.checkers.subjects import Scope, Subject, scope_of
 from cluster._experiments.checkers.transactions import check as transactions_check
 from cluster._experiments.checkers.transactions import rw_register
 from cluster._experiments.checkers.unjudged_data import unjudged_data
+from cluster._experiments.history.host_states import INVARIANT, is_unfinished
 from cluster._experiments.history.run import EVENT_SPOOLING, Run, TimelineEvent
 from cluster._kubernetes.api.meta import revision_of
 
@@ -156,6 +158,7 @@ _MODULES = (
     cluster_failover,
     crash_states,
     own_check,
+    state_rules,
 )
 CHECKS: Mapping[str, Check] = {
     name: clusters.with_option(for_one_workload(check) if check.needs.clients and not check.needs.requests else check)
@@ -308,6 +311,8 @@ def _after_own_exception(run: Run, results: tuple[CheckResult, ...]) -> Verdict 
 
 def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if wrong := [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]:
+        if not grounds.run.meta.complete:  # a broken invariant has ended the run, so it is the first thing to know
+            wrong.sort(key=lambda r: r.finding.check != INVARIANT)
         verdict = _decided_by(wrong, "violated", results)
         return replace(verdict, reason=_after_crash(grounds, _pods_of(grounds, wrong[0].finding), verdict.reason))
     if failed := [m for m in grounds.run.moments if m.outcome == "violated"]:
@@ -370,7 +375,7 @@ def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Missing
 def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Missing | None:
     """Returns why a run does not hold although each check has had its expected outcome."""
     run = grounds.run
-    if not run.meta.complete:
+    if is_unfinished(run):
         return Missing("end", f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
     for moment, missing in grounds.conditions:
         if moment.outcome == "unknown":

@@ -9,6 +9,7 @@ from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing
 from cluster._experiments.checkers.fault_windows import struck_by
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.host_states import ending_rule
 from cluster._experiments.history.run import InjectedFault, Run
 
 STEADY_STATE_PREFIX = "steady state"
@@ -62,7 +63,10 @@ def first_missed(run: Run) -> InjectedFault | None:
 def _demanded(run: Run) -> list[InjectedFault]:
     """Returns the faults that have to hit. If none has hit, the run has tested nothing, and no miss is excused."""
     any_hit = any(fault.proof == "confirmed" for fault in run.strikes)
-    return [fault for fault in run.strikes if not (fault.may_miss and any_hit)]
+    demanded = [fault for fault in run.strikes if not (fault.may_miss and any_hit)]
+    if ended := ending_rule(run):  # a fault that was still in force might yet have hit
+        return [fault for fault in demanded if fault.error or (fault.until is not None and fault.until < ended.time)]
+    return demanded
 
 
 def _describe_fault(fault: InjectedFault) -> str:

@@ -84,7 +84,7 @@ class Subjects:
     def of_check(self, check: Check, options: Options) -> Subject:
         """A check of operations judges whatever answers the workloads that it reads."""
         meta, needs = self._run.meta, check.needs
-        if self._judges_added(check, options):
+        if check.about == "added" or self._judges_added(check, options):
             return self.added()
         if not (needs.clients or needs.of_all_types) or not (meta.asks_pods or meta.api_workloads):
             return self.part(check.about)

@@ -28,6 +28,7 @@ from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
 from cluster._experiments.scenario.added import added_hosts_of
 from cluster._experiments.scenario.federation import refusals
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
+from cluster._experiments.scenario.own_programs import rules_of
 from cluster._experiments.scenario.semantics import NO_COMMANDS, POD_ADDONS, misfits, queries, walk_steps
 from cluster._experiments.scenario.timers import missing_timers
 from cluster._experiments.scenario.upstream import check_wipe, missing_store_flags, programs_of, unapplied_settings
@@ -50,9 +51,9 @@ WORKER_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.needs_
 RESHAPING_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.reshapes)
 
 
-def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None = None) -> None:
+def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None = None, *, rules: bool = True) -> None:
     """UsageError if the scenario cannot run in this world or cluster. `joined`: the cluster if it was up before the run
-    and stays up after it."""
+    and stays up after it. A run loads its `rules` itself, and so leaves them out here."""
     if world not in scenario.worlds:
         remedy = f"--world {scenario.worlds[0]}"
         text = f"this scenario runs in {' and '.join(scenario.worlds)} only"
@@ -75,6 +76,10 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         from cluster._own_hosts.component import check_files  # few runs need this import
 
         check_files(added_hosts_of(scenario))
+    if rules and rules_of(scenario):
+        from cluster._experiments.execution.rule_watch import check_rules  # a slow import that few runs need
+
+        check_rules(scenario)
     if joined is not None:
         check_pod_network_fits(scenario.shape.pod_network, joined, scenario.place)
         _check_fits(scenario, joined)

@@ -13,6 +13,7 @@ In a federation each cluster has an evaluator of its own, and the hub's asks tho
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any
 
@@ -37,6 +38,7 @@ from cluster._experiments.execution.subjects import unmatched
 from cluster._experiments.execution.subscriptions import ANY_CHANGE, Topic
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.history.run import COMPARE, AskedCondition, ObjectEvent, Role
+from cluster._experiments.scenario.condition_subjects import OF_ADDED_HOSTS
 from cluster._experiments.scenario.model import Condition, PodQuery
 from cluster._experiments.scenario.object_condition import looks_into_object
 from cluster._experiments.scenario.target import parse
@@ -88,6 +90,7 @@ _POWER_INTERVAL = 0.25
 """Seconds between two looks at whether a member is off, which no watch reports."""
 _OF_READINESS = ("ready", "are Ready", "is Ready", "available", "is rolled out")
 _OF_NODE_READINESS = ("ready", "notready", "are Ready", "is Ready", "is NotReady", "are NotReady")
+_SHOWN = "shown:"
 HASH_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for a store member's hash."""
 
@@ -224,6 +227,8 @@ class ConditionEvaluator:
         lacks_kind = any(each.kind is None for each in self._objects(condition))
         if condition.query or condition.subject == "steady" or lacks_kind:
             await asyncio.sleep(min(_QUERY_INTERVAL, left))
+        elif _follows_host_notes(condition):
+            await self.observer.context.host_notes().wait_change(left)
         elif condition.subject == "operations" and condition.name:  # many such waits must not wake each other
             ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
             self.observer.context.log.on_next_of.setdefault(condition.name, []).append(lambda: ended.set_result(None))
@@ -302,6 +307,8 @@ class ConditionEvaluator:
     def _unmatched_in_history(self, condition: Condition) -> str:
         kind = "Lease" if condition.subject == "role" else CACHED_KINDS.get(condition.subject)
         context = self.observer.context
+        if condition.name.startswith(_SHOWN):
+            return context.host_notes().never_shown(condition.name.removeprefix(_SHOWN))
         if kind and condition.cluster:  # what one member lacks may be in another, or in the hub
             return unmatched(condition, kind, [event for each in context.clusters() for event in each.log.events])
         return unmatched(condition, kind, context.log.events) if kind else ""
@@ -651,7 +658,26 @@ class ConditionEvaluator:
         self.observer.saw_revision(revision)
         return len(hashes) == 1
 
+    async def hosts(self, c: Condition) -> ConditionValue:
+        notes = self.observer.context.host_notes()
+        await notes.catch_up()
+        return float(len(notes.showing(c.name.removeprefix(_SHOWN))))
+
+    async def decisions(self, c: Condition) -> ConditionValue:
+        context = self.observer.context
+        await context.host_notes().catch_up()
+        by_host = context.host_notes().decisions.get(c.name) or Counter()
+        if not c.where:
+            return float(by_host.total())
+        try:
+            names = await self.resolver.resolve([parse(c.where)], context.rng("one"), "hosts")
+        except UsageError:
+            return None
+        return float(sum(by_host[name] for name in names))
+
     async def role(self, c: Condition) -> ConditionValue:
+        if c.predicate == "exists" and c.name.startswith(_SHOWN):  # several hosts may show the same
+            return bool(await self.hosts(c))
         name = await self.resolver.resolve_one(c.name)
         if c.predicate == "exists":
             return bool(name)
@@ -719,6 +745,8 @@ SUBJECT: Mapping[str, Callable[[ConditionEvaluator, Condition], Awaitable[Condit
     "store": ConditionEvaluator.store,
     "role": ConditionEvaluator.role,
     "host": ConditionEvaluator.host,
+    "hosts": ConditionEvaluator.hosts,
+    "decisions": ConditionEvaluator.decisions,
     "machine": ConditionEvaluator.machine,
     "replicas": ConditionEvaluator.replicas,
     "steady": ConditionEvaluator.steady_state,
@@ -748,6 +776,13 @@ def as_asked(c: Condition, never: bool = False) -> AskedCondition:
 def names_targets(c: Condition) -> bool:
     """Returns whether a condition on objects names roles or machines, which may change without any object."""
     return ":" in f"{c.name}{c.where}{c.value}" or (c.subject == "nodes" and bool(c.name))
+
+
+def _follows_host_notes(c: Condition) -> bool:
+    """Returns whether only a state or a decision of an added host can change the condition."""
+    if c.subject == "role":
+        return c.name.startswith((_SHOWN, "decided:"))
+    return c.subject in OF_ADDED_HOSTS
 
 
 def _wanted_pods(c: Condition) -> PodSelector:

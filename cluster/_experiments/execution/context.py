@@ -45,6 +45,7 @@ from cluster._world.member_world import MemberWorld
 from cluster._world.rpc import Rpc
 
 if TYPE_CHECKING:
+    from cluster._experiments.execution.host_notes import HostNotes
     from cluster._experiments.execution.inspection.inspector import Inspector
     from store.engines import Store
 
@@ -200,6 +201,20 @@ class RunContext:
     in_gym_round: bool = False
     unplaced_clients: list[UnplacedClient] = field(default_factory=list)
     """The clients that each cut has to put on a side. The hub's context has those of all clusters."""
+    _host_notes: list[HostNotes] = field(default_factory=list)
+    """It has at most one item, which the copies of this context share as they share its connections."""
+
+    def host_notes(self) -> HostNotes:
+        """Returns what the added hosts have shown and decided. It is followed from the first call on."""
+        if not self._host_notes:
+            from cluster._experiments.execution.host_notes import HostNotes  # few runs need this import
+
+            self._host_notes.append(HostNotes(self.world, is_simulated=self.environment.name == "sim"))
+        return self._host_notes[0]
+
+    def forget_host_notes(self) -> None:
+        if self._host_notes:
+            self._host_notes.pop().close()
 
     @property
     def is_shared(self) -> bool:
@@ -401,6 +416,7 @@ class RunContext:
 
     async def close(self) -> None:
         """Leave the bus with all hosts that `connect` joined."""
+        self.forget_host_notes()
         for name in list(self._connections):
             del self._connections[name]
             await self.world.leave(name)

@@ -11,9 +11,10 @@ import asyncio
 import gc
 import math
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import asdict, replace
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.config import labs_in
 from cluster._base.errors import StatusError, UsageError
@@ -39,6 +40,9 @@ from cluster._world.host import Address
 from cluster._world.interface import World
 from cluster._world.journal import JOURNAL_SPOOLING, Record
 from cluster._world.sim import SimWorld
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.rule_watch import RuleWatch
 
 MARGIN = 120.0
 """Seconds after the estimated end of a run at which fault rules that are still in force expire."""
@@ -87,38 +91,59 @@ class Runner:
         self._before_states: Run | None = None
         self._sweeps: list[crash_states.Sweep] = []
         self._container_logs: dict[str, list[ContainerLog]] = {}
-        cluster_setup.check_supported(scenario, environment.name, environment.spec)
+        cluster_setup.check_supported(scenario, environment.name, environment.spec, rules=False)
         self._unrepeatable = cluster_setup.unrepeatable(scenario) if environment.name == "sim" else ()
         if own_programs.programs(scenario):
             from cluster._experiments.execution.own_checks import refuse_impossible  # a slow import that few runs need
 
             refuse_impossible(scenario)
+        self._rules: RuleWatch | None = None
+        if own_programs.rules_of(scenario):
+            from cluster._experiments.execution import rule_watch  # a slow import that few runs need
+
+            self._rules = rule_watch.RuleWatch(self.context, self._began)
 
     async def run(self) -> None:
         """Run the scenario to its end. An unexpected error is raised again after healing; a StatusError or TimeoutError
         is recorded as the run's problem."""
         try:
-            await self._boot()
-            await self._wait_steady()
-            await self._warm_up()
-            if self.scenario.disabled:
-                await disable_mechanisms(self.context)
-            await self.workloads.start()
-            self.log.start_phase("timeline")
-            await self._run_timeline()
+            async with self._unless_broken():
+                await self._until_healing()
         except (StatusError, TimeoutError) as error:
             self.log.fail(str(error), error.reason if isinstance(error, StatusError) else "a wait timed out")
         except BaseException as error:
             self.log.fail_by(error)
             await self._end()
             raise
-        await self._heal()
+        if not self._has_halted():
+            async with self._unless_broken(is_healing=True):
+                await self._heal()
         if not self.log.problem:
-            await self._settle()
+            async with self._unless_broken():
+                await self._settle()
             self._complete = not self.log.problem
         await self._end()
         if self._complete and self.context.recordings:
             await self._try_states()
+
+    async def _until_healing(self) -> None:
+        if self._rules is not None:
+            await self._rules.start()
+        await self._boot()
+        await self._wait_steady()
+        await self._warm_up()
+        if self.scenario.disabled:
+            await disable_mechanisms(self.context)
+        await self.workloads.start()
+        self.log.start_phase("timeline")
+        await self._run_timeline()
+
+    def _unless_broken(self, *, is_healing: bool = False) -> AbstractAsyncContextManager[None]:
+        return nullcontext() if self._rules is None else self._rules.unless_broken(is_healing=is_healing)
+
+    def _has_halted(self) -> bool:
+        """Returns whether a broken invariant has stopped the run's own simulated hosts where they were."""
+        return self._rules is not None and self._rules.has_halted
 
     def continue_as(self, scenario: Scenario) -> None:
         """Goes on with another scenario, whose run would have been the same up to this checkpoint."""
@@ -245,6 +270,10 @@ class Runner:
             await finish(self.context, self.context.inspector)
         await self.workloads.finish_commands()
         await self.workloads.stop()
+        if self._rules is not None:
+            await self._rules.await_eventually()
+            if self._rules.is_broken:
+                return
         if not self.scenario.awaits_recovery:
             return
         await self.workloads.read_finally()
@@ -276,7 +305,12 @@ class Runner:
         cluster that stays up."""
         await self.workloads.stop()
         await self._pod_clients.stop()
-        if self.log.phases and "healing" not in self.log.phases:
+        if self._rules is not None:
+            await self._rules.stop()
+        self.context.forget_host_notes()
+        if self._has_halted():
+            await self._timeline.stop()
+        elif self.log.phases and "healing" not in self.log.phases:
             self.log.start_phase("healing")
             await self._timeline.undo_all()
             await cluster_setup.restore_cluster(self.context)
@@ -340,7 +374,7 @@ class Runner:
             records=records,
             events=log.events.snapshot(),
             watches=tuple(log.watches),
-            finals=dict(log.finals),
+            finals={**log.finals, **(self._rules.finals() if self._rules else {})},
             gaps=tuple(log.gaps),
             logs=(*self.workloads.logs(), *self._container_logs.get(self.context.cluster, ())),
             members={name: self._member_record(name) for name in self.context.member_names},

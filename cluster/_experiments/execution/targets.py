@@ -334,6 +334,11 @@ class TargetResolver:
         made = [(time, host) for time, _, host, _, _, data in decisions if data["rule"] == own_words.PREFIX + rule]
         return [max(made)[1]] if made else []
 
+    async def shown(self, values: str) -> Sequence[str]:
+        notes = self.context.host_notes()
+        await notes.catch_up()
+        return [name for name in notes.showing(values) if name in self._hosts]
+
     async def holder(self, lease: str) -> Sequence[str]:
         await self.observer.load("Lease")
         leases = leases_named(lease, self.observer.objects("Lease"))
@@ -465,6 +470,7 @@ NONE_FOUND: Mapping[str, str] = {
     "follower": "no member of the store follows a leader now",
     "followers": "no member of the store follows a leader now",
     "decided": "no host has decided `{}` so far",
+    "shown": "no running host shows {} now",
     "holder": "no host or pod holds the Lease {} now",
     "apiserver-of": "{} has sent no request to an apiserver yet",
     "store-of": "{} has sent no request to the store yet",
@@ -537,6 +543,7 @@ LOOKUPS: Mapping[str, Lookup] = {
     "follower": TargetResolver.follower,
     "followers": TargetResolver.followers,
     "decided": TargetResolver.decided,
+    "shown": TargetResolver.shown,
     "holder": TargetResolver.holder,
     "apiserver-of": lambda resolver, host: resolver.server_of(host, "apiserver-*"),
     "store-of": lambda resolver, host: resolver.server_of(host, "store-*"),

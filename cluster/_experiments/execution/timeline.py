@@ -419,12 +419,16 @@ class Timeline:
         if fault.result.rules:
             self._log.update_fault(fault.number, healing=self._log.now() - began)
 
-    async def undo_all(self) -> None:
-        """Stop all entries that are going on, then undo all faults, the latest first."""
+    async def stop(self) -> None:
+        """Stops all entries that are going on, and leaves their faults in force."""
         for task in [*self._repeating, *self._tasks]:
             task.cancel()
         self._awaits.stop()
         await asyncio.gather(*self._repeating, *self._tasks, return_exceptions=True)
+
+    async def undo_all(self) -> None:
+        """Stop all entries that are going on, then undo all faults, the latest first."""
+        await self.stop()
         for last_try in (False, True):
             for fault in reversed(list(self._active_faults)):
                 await self._undo(fault, last_try)

@@ -38,6 +38,7 @@ from cluster._experiments.history.secret_search import MASK, MIN_LENGTH, SecretS
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION
 from cluster._world.journal import JOURNAL_SPOOLING, Record
+from cluster._world.shown_states import STATE, with_values
 
 if TYPE_CHECKING:
     import yaml
@@ -108,8 +109,8 @@ class Secrets:
         self.add(found)
 
     def add_decisions(self, records: Iterable[Record]) -> None:
-        """Learns the passwords that the user's hosts have stated as facts, wherever they have got them from."""
-        facts = (fact for record in records for fact in _own_facts(record).items())
+        """Learns the passwords that the user's hosts have stated as facts or shown, wherever they have got them."""
+        facts = (fact for record in records for fact in _stated(record))
         self.add_values(value for name, value in facts if _is_password_fact(name, value))
 
     def add_objects(self, kind: str, objects: Iterable[Mapping[str, Any]]) -> None:
@@ -187,6 +188,8 @@ class Secrets:
 
     def in_record(self, record: Record) -> Record:
         """Returns a record of the journal without the learnt values. The words that its readers compare stay."""
+        if record[4] == STATE:
+            return (*record[:5], with_values(record[5], self._in_shown))
         if len(record) != 6 or not isinstance(record[5], Mapping) or not (self._is_found or _own_facts(record)):
             return record
         data = self._in_note(record[5])
@@ -199,6 +202,15 @@ class Secrets:
         if _is_password_fact(name, value) or (type(value) is int and self.in_text(str(value)) == MASK):
             return MASK
         return self._in_value(value)
+
+    def _in_shown(self, name: Any, value: Any) -> Any:
+        if isinstance(value, dict):
+            return {self._in_shown(None, key): self._in_shown(key, inner) for key, inner in value.items()}
+        if isinstance(value, list):
+            return [self._in_shown(None, item) for item in value]
+        if isinstance(value, bytes):
+            return self.in_text(value.decode(errors="surrogateescape")).encode(errors="surrogateescape")
+        return self._in_fact(name if isinstance(name, str) else "", value)
 
     def _in_note(self, data: Any, field: str = "") -> Any:
         if isinstance(data, Mapping):
@@ -214,7 +226,7 @@ class Secrets:
         """Returns the run with its free texts masked. Its `scenario` and the specs of its objects stay as they are."""
         if run.meta.added:
             self.add_names(run.meta.machines)
-            self.add_decisions(JOURNAL_SPOOLING.select(run.records, (DECISION,)))
+            self.add_decisions(JOURNAL_SPOOLING.select(run.records, (DECISION, STATE)))
         if not self._is_found:
             return run
         meta = run.meta
@@ -343,6 +355,11 @@ def _own_facts(record: Record) -> Mapping[str, Any]:
         return {}
     facts: Mapping[str, Any] = record[5]["facts"][own_words.FACTS]
     return facts
+
+
+def _stated(record: Record) -> Iterable[tuple[str, Any]]:
+    values: Mapping[str, Any] = record[5].get("set", {}) if record[4] == STATE else _own_facts(record)
+    return values.items()
 
 
 def _is_password_fact(name: str, value: Any) -> bool:

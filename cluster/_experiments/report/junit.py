@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.registry import grounds_of
+from cluster._experiments.history.host_states import is_unfinished
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.controls import control_lines
 from cluster._experiments.report.explanation import explanation_lines
@@ -105,7 +106,7 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
     moments = [f"{m.time:.3f} s {m.place} {m.text}: {m.outcome}" for m in conditions if m.outcome not in ("", "ok")]
     if could_not_start(verdict):
         moments.insert(0, verdict.reason)
-    elif not run.meta.complete:
+    elif is_unfinished(run):
         moments.insert(0, f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
     explanation = [*explanation_lines(run, verdict), *control_lines(verdict)]
     headline = verdict.reason + limits(verdict)

@@ -22,6 +22,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of
 from cluster._experiments.checkers.registry import grounds_of
+from cluster._experiments.history.host_states import is_unfinished
 from cluster._experiments.history.own_hosts import added_hosts_in, ended_tasks, has_only_added_hosts
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import (
@@ -171,7 +172,7 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
     own_facts = [fact for fact in facts if folds and fact[0] == "Engine"]
     return {
         "word": outcome_word(verdict),
-        "unfinished": not run.meta.complete and not could_not_start(verdict),
+        "unfinished": is_unfinished(run) and not could_not_start(verdict),
         "meta": run.meta,
         "outcome": verdict.outcome,
         "reason": reason(verdict),
@@ -237,7 +238,7 @@ def _opening_time(run: Run, explanation: Sequence[Section], bands: Sequence[faul
 
 def downgrade_incomplete(run: Run, verdict: Verdict) -> Verdict:
     """The verdict, but "unknown" instead of "holds" for a run that did not finish."""
-    if run.meta.complete or verdict.outcome != "holds":
+    if not is_unfinished(run) or verdict.outcome != "holds":
         return verdict
     why = run.meta.problem or "it was interrupted, or is still running"
     return replace(verdict, outcome="unknown", reason=f"the run did not finish: {why}")

@@ -22,6 +22,7 @@ from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.late_changes import late_change
 from cluster._experiments.checkers.numbers import counted, percent
 from cluster._experiments.checkers.registry import grounds_of
+from cluster._experiments.history.host_states import EVENTUALLY, INVARIANT, is_unfinished
 from cluster._experiments.history.own_hosts import ended_tasks
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import federation, latency, templates
@@ -62,7 +63,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     if verdict.runtime == "process":
         head.append(f"runtime {runtime_text(verdict)}")
     head += [f"not real: {sentence}" for sentence in verdict.caveats]
-    if not meta.complete and not verdict.could_not_start:
+    if is_unfinished(run) and not verdict.could_not_start:
         head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
     # That a check is unknown says nothing new about a run that could not start.
     results = [r for r in verdict.results if r.finding.outcome != "unknown" or not verdict.could_not_start]
@@ -125,13 +126,12 @@ def _checks(judged: Sequence[CheckResult], colour: bool) -> list[str]:
         if finding.chances:
             lines.append(f"            It had {counted(finding.chances, 'chance')} to fail.")
         if not j.as_expected:
-            lines += [
-                printable(f"            {sentence}")
-                for sentence in finding.because[:SENTENCES]
-                if sentence != finding.summary
-            ]
-            if len(finding.because) > SENTENCES:
-                lines.append(f"            and {counted(len(finding.because) - SENTENCES, 'more sentence')}")
+            # The sentences of a rule are the states of a few hosts, which are of use only side by side.
+            most = len(finding.because) if finding.check in (INVARIANT, EVENTUALLY) else SENTENCES
+            shown = (sentence for sentence in finding.because[:most] if sentence != finding.summary)
+            lines += [printable(f"            {sentence}") for sentence in shown]
+            if len(finding.because) > most:
+                lines.append(f"            and {counted(len(finding.because) - most, 'more sentence')}")
     return lines
 
 

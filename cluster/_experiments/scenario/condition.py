@@ -237,6 +237,8 @@ def _finish(written: str, about: tuple[str, str, str], rest: list[str], negated:
         operator, opposite = ("!=", False) if opposite else ("=", False)
     name = _checked_name(subject, name, written)
     where = _node(where, written) if where and subject == "pods" else where
+    if subject == "decisions" and where:
+        target.parse(where)
     if subject == "event" and where and "/" not in where:
         raise UsageError(f"{where!r} is not an object in {written!r}", remedy="KIND/NAME, as pod/web-0")
     if subject == "placement" and where and predicate != "count":
@@ -272,7 +274,9 @@ def _checked_name(subject: str, name: str, written: str) -> str:
         return name
     if subject == "node":
         return _node(name, written)
-    if subject in ("host", "machine", "role", "nodes"):
+    if subject == "hosts" and not name.startswith("shown:"):
+        raise UsageError(f"{name!r} names no shown value in {written!r}", remedy=f"such as `{_example(subject)}`")
+    if subject in ("host", "hosts", "machine", "role", "nodes"):
         target.parse(name)
         if subject == "role" and ":" not in name:
             raise UsageError(f"{name!r} is no role in {written!r}", remedy="such as leader:store")

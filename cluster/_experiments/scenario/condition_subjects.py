@@ -260,6 +260,17 @@ SUBJECTS: Mapping[str, Subject] = {
         },
         name="HOST",
     ),
+    "hosts": Subject(
+        "the added hosts that run and show some values",
+        {"count": _count("how many there are (`count` may be left out)", "hosts shown:role=follower+term=2 >= 2")},
+        name="shown:NAME=VALUE",
+    ),
+    "decisions": Subject(
+        "the decisions that added hosts have recorded by a rule so far, or those of the hosts of a target",
+        {"count": _count("how many there are (`count` may be left out)", "decisions commit on server-0 >= 3")},
+        name="RULE",
+        where="HOST",
+    ),
     "machine": Subject(
         "a machine",
         {
@@ -293,8 +304,9 @@ SUBJECTS: Mapping[str, Subject] = {
 
 OF_THE_WHOLE = ("steady", "cluster", "placement", "operations")
 """These subjects belong to no member of a federation."""
-UNCOUNTED = ("nodes", "pods", "endpoints", "placement", "operations")
+UNCOUNTED = ("nodes", "pods", "endpoints", "placement", "operations", "hosts", "decisions")
 """Subjects whose `count` may be left out."""
-_WITHOUT_API = ("store", "role", "host", "machine", "replicas", "steady", "operations")
+OF_ADDED_HOSTS = ("hosts", "decisions")
+_WITHOUT_API = ("store", "role", "host", "machine", "replicas", "steady", "operations", *OF_ADDED_HOSTS)
 CLUSTER_ONLY = tuple(s for s in SUBJECTS if s not in _WITHOUT_API)
 """Subjects that need apiservers: nothing to ask in a cluster of the store alone."""

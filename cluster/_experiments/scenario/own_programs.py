@@ -2,18 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from cluster._experiments.scenario.model import CheckSpec, Program, Scenario, Workload
+from cluster._experiments.scenario.yaml_source import suggest
 
 CHECK, CUSTOM = "own", "custom"
 """The name of the user's check, and the type of workload whose operations have names of the user's."""
+RULE_CHECKS = ("invariant", "eventually")
+"""The checks that ask a function of the user's about the states that added hosts show."""
+_FUNCTION = re.compile(r".+\.py:[^\W\d]\w*", re.DOTALL)
 ON_STORE = ("register", "append")
 """The types whose generated operations Capstan can perform on its own store."""
 
 
 def checks_of(scenario: Scenario) -> list[CheckSpec]:
     return [each for each in scenario.checks if each.check == CHECK and each.options.get("run")]
+
+
+def rules_of(scenario: Scenario) -> list[CheckSpec]:
+    return [each for each in scenario.checks if each.check in RULE_CHECKS]
+
+
+def rule_name(options: Mapping[str, Any]) -> str:
+    return str(options.get("name") or str(options.get("run") or "the rule").rpartition(":")[2])
 
 
 def programs(scenario: Scenario) -> list[tuple[str, Program]]:
@@ -36,7 +50,25 @@ def generator_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple
         yield f"Capstan cannot perform a generator's operations for workload {workload.type}", remedy
 
 
+def _rule_problems(check: CheckSpec, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    shape, name = scenario.shape, rule_name(check.options)
+    if not _FUNCTION.fullmatch(str(check.options.get("run"))):
+        yield f"{check.check} needs a Python function as its `run`", f"such as {check.check}: {{run: rules.py:agree}}"
+    elif sum(each.check == check.check and rule_name(each.options) == name for each in scenario.checks) > 1:
+        yield f"two checks {check.check} are called {name!r}", "give each a `name` that tells them apart"
+    if not shape.add:
+        yield f"{check.check} judges the states of added hosts, and there are none", "add them with `cluster.add`"
+        return
+    given = check.options.get("hosts") or ()
+    kinds = [kind.strip() for kind in given.split(",")] if isinstance(given, str) else given
+    for kind in kinds if isinstance(kinds, list | tuple) else ():
+        if kind and str(kind) not in shape.add:
+            yield f"there are no added hosts of the kind {kind!r}", suggest(str(kind), list(shape.add))
+
+
 def check_problems(check: CheckSpec, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    if check.check in RULE_CHECKS:
+        yield from _rule_problems(check, scenario)
     if check.check != CHECK:
         return
     if not check.options.get("run"):

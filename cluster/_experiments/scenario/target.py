@@ -88,6 +88,9 @@ ROLES: Mapping[str, Role] = {
         "the host or the pod that holds a Lease ([NAMESPACE/]NAME)", "holder:kube-scheduler", "LEASE", needs="leases"
     ),
     "decided": Role("the added host that was the last to record a decision by this rule", "decided:lead", "RULE"),
+    "shown": Role(
+        "every added host that runs and shows these values (NAME=VALUE[+NAME=VALUE])", "shown:role=leader", "NAME=VALUE"
+    ),
     "apiserver-of": Role(
         "the apiserver that a host (or leader:..., holder:...) talks to",
         "apiserver-of:kubelet-2",
@@ -162,6 +165,7 @@ _NAME = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?", re.ASCII)
 _POD = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[a-z0-9]([-a-z0-9.]*[a-z0-9])?", re.ASCII)
 _ONE = r"[-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*"
 _LABEL = re.compile(rf"{_ONE}([+]{_ONE})*", re.ASCII)
+_SHOWN = re.compile(r"[^\W\d]\w*=[-\w.:/]+([+][^\W\d]\w*=[-\w.:/]+)*")
 _PODS = re.compile(rf"[-a-z0-9]+/|([-a-z0-9]+/)?{TERM}([+]{TERM})*", re.ASCII)
 _UNION = re.compile(union_of(_PODS.pattern), re.ASCII)
 _AMOUNT = re.compile(
@@ -353,6 +357,8 @@ def _argument(role: str, spec: Role, arg: str) -> str:
         fits = _UNION if role in ("node-of", "zone-of") and is_selector(arg) else _POD
     if role == "pods-on":
         fits = _PODS if "=" in arg else _POD
+    if role == "shown":
+        fits = _SHOWN
     if role in ("zone", "decided"):
         fits = re.compile(r"[-a-zA-Z0-9_.]+", re.ASCII)
     if not fits.fullmatch(arg):

@@ -198,7 +198,7 @@ def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
 
 
 def _is_of_added_hosts(atom: TargetTerm) -> bool:
-    return atom.role == "decided" or (atom.role == "kind" and atom.arg not in COMPONENTS)
+    return atom.role in ("decided", "shown") or (atom.role == "kind" and atom.arg not in COMPONENTS)
 
 
 def _check_among_added(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
@@ -207,7 +207,7 @@ def _check_among_added(atom: TargetTerm, extent: ClusterExtent) -> Problem | Non
         return _added_kind(atom.arg, extent)
     if not kinds:
         return f"{describe(atom)} in a cluster without added hosts", "cluster.add, or up --add"
-    if atom.role not in ("decided", "all", "rest"):
+    if atom.role not in ("decided", "shown", "all", "rest"):
         return f"{describe(atom)} in a cluster of added hosts alone", f"such as kind:{kinds[0]} or decided:RULE"
     return None
 
@@ -353,9 +353,11 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
     if master := _master_as_node(condition, extent):
         return [(f"{master} is a master, and masters are no nodes, in {condition.text!r}", _MASTER_NODES)]
     names = []
-    if condition.subject in ("node", "host", "machine", "role", "nodes") and condition.name:
+    if condition.subject == "decisions" and not extent.shape.add:
+        return [(f"{condition.text!r} in a cluster without added hosts", "cluster.add, or up --add")]
+    if condition.subject in ("node", "host", "hosts", "machine", "role", "nodes") and condition.name:
         names.append(condition.name)
-    if condition.subject == "pods" and condition.where:
+    if condition.subject in ("pods", "decisions") and condition.where:
         names.append(condition.where)
     if condition.predicate in ("is held by", "is on") or (condition.subject == "role" and condition.predicate == "is"):
         names.append(str(condition.value))

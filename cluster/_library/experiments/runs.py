@@ -30,6 +30,7 @@ from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.context import RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.run_log import ProgressCallback, ignore_progress
 from cluster._experiments.execution.runner import Runner, simulate
+from cluster._experiments.history.host_states import is_unfinished
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.scenario import files, inspection, writer
 from cluster._experiments.scenario.actions import ACTIONS
@@ -78,7 +79,7 @@ def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
     """The run, its verdict ("unknown" if there is none), and what is missing. UsageError for any other folder."""
     run, verdict = run_directory.load(folder)
     missing = []
-    if not run.meta.complete:
+    if is_unfinished(run):
         missing.append(
             f"the run did not come to its end: {run.meta.problem or 'it was interrupted, or is still running'}"
         )

@@ -20,6 +20,7 @@ from cluster._world.proc.reason_files import ReasonFile
 from cluster._world.proc.supervisor.os_process import many_files
 from cluster._world.proc.text_log import EventHook
 from cluster._world.reasons import REASONS
+from cluster._world.shown_states import STATE
 
 LEVELS = ("off", "events", "messages")
 GATHER = 0.002
@@ -114,6 +115,8 @@ class Journal:
             if event in REASONS:
                 self._reason_places.append(len(self._records))
             self.add((*head, event, dict(data)))
+            if event == STATE:  # a kill or a pause must not hide a state that a peer has been told of
+                self.flush()
         if self._log_event is not None:
             self._log_event(head[2], event, data)
 

@@ -1,0 +1,93 @@
+"""The states that the user's hosts have shown in a run, and what its rules have said about them."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping
+from operator import attrgetter, itemgetter
+from typing import Any, NamedTuple
+
+from cluster._experiments.history.run import Run
+from cluster._world.journal import JOURNAL_SPOOLING, Record
+from cluster._world.shown_states import EVENTS, ShownStates, State
+
+INVARIANT, EVENTUALLY = "invariant", "eventually"
+RULES = "rules"
+"""The entry of `Run.finals` that has a row for each rule: its "check" and "name", how often it was "asked", and perhaps
+the "problem" of its function, or as "broken" the last fields of a `BrokenRule`, or the time that it "heldAt"."""
+
+
+class BrokenRule(NamedTuple):
+    """An `invariant` that a step has broken, or an `eventually` that has not held in time.
+
+    For an invariant, `time`, `host`, `boot` and `lamport` are those of the journal's note that has broken it. For the
+    other check, `time` is when the run stopped waiting, and `host` is empty. `reason` may be empty."""
+
+    check: str
+    name: str
+    reason: str
+    time: float
+    host: str = ""
+    boot: int = 0
+    lamport: int = 0
+
+    def is_at(self, record: Record) -> bool:
+        """Returns whether this is the note that has broken the rule."""
+        return record[1:4] == (self.lamport, self.host, self.boot) and record[4] in EVENTS
+
+
+def broken_in(row: Mapping[str, Any]) -> BrokenRule | None:
+    return BrokenRule(row["check"], row["name"], **row["broken"]) if "broken" in row else None
+
+
+def broken_rules(run: Run) -> list[BrokenRule]:
+    """Returns them in the order of time."""
+    found = filter(None, map(broken_in, (run.finals.get(RULES) or {}).values()))
+    return sorted(found, key=attrgetter("time"))
+
+
+def ending_rule(run: Run) -> BrokenRule | None:
+    """Returns the invariant that has ended the run before its time, if one has."""
+    if run.meta.complete or run.meta.interrupted or run.meta.raised:
+        return None
+    return next((rule for rule in broken_rules(run) if rule.check == INVARIANT), None)
+
+
+def is_unfinished(run: Run) -> bool:
+    """Returns whether something other than a broken invariant has kept the run from its end."""
+    return not run.meta.complete and ending_rule(run) is None
+
+
+def state_notes(run: Run) -> list[Record]:
+    """Returns the notes that `ShownStates` needs, in the order of time."""
+    return sorted(JOURNAL_SPOOLING.select(run.records, EVENTS), key=itemgetter(0)) if run.meta.added else []
+
+
+class StateChange(NamedTuple):
+    """One change of a host's state. `changed` has the names that have new `values`, or none any more."""
+
+    time: float
+    host: str
+    boot: int
+    changed: tuple[str, ...]
+    values: State
+
+
+def state_changes(run: Run) -> Iterator[StateChange]:
+    """Yields them in the order of time."""
+    states = ShownStates()
+    for record in state_notes(run):
+        if changed := states.apply(record):
+            yield StateChange(record[0], record[2], record[3], tuple(changed), states.latest[record[2]])
+
+
+def states_at(run: Run, rule: BrokenRule | None = None) -> dict[str, State]:
+    """Returns the states with which a rule was broken, or else the last ones."""
+    states, end = ShownStates(), rule.time if rule and not rule.host else math.inf
+    for record in state_notes(run):
+        if record[0] > end:
+            break
+        states.apply(record)
+        if rule is not None and rule.is_at(record):
+            break
+    return states.latest
