@@ -8,5 +8,6 @@ drawing, realizing                 the two functions above
 seed_order                         which seeds a hunt takes first, so that it tries every theme
 store, clusters, federations       one catalogue each
 added_hosts                        the catalogue for hosts that run the user's own functions
+added_in_cluster                   joins that catalogue to the one of clusters
 real_applications                  the catalogue for real containers, with `pod_faults` and their `fault_model`
 """

@@ -54,9 +54,30 @@ def is_of_real_application(scenario: Scenario) -> bool:
     )
 
 
+def cluster_themes_of(scenario: Scenario) -> list[str]:
+    """Returns the themes of the cluster that a scenario with added hosts names. Most such scenarios name none."""
+    if scenario.nemesis is None or not scenario.shape.add or scenario.shape.only != "cluster":
+        return []
+    from cluster._experiments.hunt.added_in_cluster import CLUSTER_THEMES
+
+    return [name for name in scenario.nemesis.fields.get("themes", ()) if name in CLUSTER_THEMES]
+
+
+def _with_added_hosts(scenario: Scenario) -> Catalogue:
+    """Returns the catalogue for a whole cluster that has added hosts."""
+    from cluster._experiments.hunt.added_in_cluster import CATALOGUE, WITHOUT_CHECKS
+
+    named = scenario.nemesis.fields.get("themes", ()) if scenario.nemesis else ()
+    if named and not scenario.checks and len(cluster_themes_of(scenario)) == len(named):
+        return WITHOUT_CHECKS
+    return CATALOGUE
+
+
 def catalogue_of(scenario: Scenario) -> Catalogue:
     if is_of_real_application(scenario):
         from cluster._experiments.hunt.real_applications import CATALOGUE
+    elif scenario.shape.add and scenario.shape.only == "cluster":
+        return _with_added_hosts(scenario)
     elif scenario.shape.add:
         from cluster._experiments.hunt.added_hosts import CATALOGUE
     elif scenario.shape.only == "store":
