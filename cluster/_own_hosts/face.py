@@ -68,7 +68,7 @@ class Message(Cause):
     """A message from another host. Its `body` is a copy, in which tuples have become lists."""
 
     def __init__(self, envelope: world.Envelope, send: Callable[[str, str, Any, int], int]) -> None:
-        super().__init__(Received(envelope.src, envelope.kind, envelope.boot, envelope.lamport))
+        super().__init__(Received(envelope.src, envelope.kind, envelope.boot, envelope.lamport, envelope.id))
         self.sender: str = envelope.src
         self.kind: str = envelope.kind
         self.body: Any = envelope.body
@@ -156,7 +156,7 @@ class Host:
         """Sends a message once, and returns the reply. Raises TimeoutError, which does not say whether it arrived."""
         if not 0 < timeout < math.inf:
             raise UsageError(f"{timeout!r} is no timeout for a call", remedy="give more than 0 seconds")
-        number = self._send(self._peer(to), _word(kind, "kind of message"), body, timeout=timeout)
+        number = self._send(self._peer(to), _word(kind, "kind of message"), body, timeout=float(timeout))
         answer = self._calls[number] = asyncio.get_running_loop().create_future()
         try:
             async with asyncio.timeout(timeout):

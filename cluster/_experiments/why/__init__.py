@@ -11,6 +11,7 @@ in_force                        the faults that touch an object without being a 
 *_states                        what holds for an object, a host or an operation, and what it waits for
 anomalies, service_requests     which reads were stale and which writes lost, and what fails a request to a Service
 own_decisions                   what the user's own hosts have decided, by host and subject
+own_messages, precedents        their messages, and what came before a step for which they have named no cause
 causes                          follows a write or a decision one step back
 chain, conclusion               collect these links into an `answer`, and find its roots
 words, exhaustion               word its headline

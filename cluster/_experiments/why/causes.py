@@ -17,6 +17,7 @@ from cluster._experiments.why.decision_index import STORE, TAKEOVERS, Noted
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.indexes import Indexes
 from cluster._experiments.why.obstacles import BRIEF, LEADERS_MESSAGES, Hits, Obstacle, Span, instant
+from cluster._experiments.why.own_messages import order_of
 from cluster._experiments.why.processes import Downtime, component_of, kubelet_of
 from cluster._experiments.why.words import busy_machine_text, change_text, hit_text, is_alarm, standstill_text, title
 from cluster._world.cpu.shortage import SHORT
@@ -60,6 +61,8 @@ class Causes:
         step = Step(
             write.time, change.writer or write.apiserver, text, "change", change.subject, revision=change.revision
         )
+        if change.writer in self.indexes.added:
+            return self._of_own_host(write, step)
         if change.by in ("user", "unknown") and (fault := self.indexes.fault_behind(write)):
             if is_forced:
                 return derived(replace(step, host=write.apiserver), [fault_link(fault)])
@@ -69,6 +72,23 @@ class Causes:
         if change.by == "user":
             return Link(write, replace(step, host=YOU, rule="request"), origin="request", clause=f"you {text}")
         return self._without_decision(write, step)
+
+    def _of_own_host(self, write: Write, step: Step) -> Link:
+        """Explains a write that no decision of its host claims. A decision about the same object is only mentioned."""
+        change, clause = write.change, f"{step.host} {step.text}"
+        writes = self.indexes.changes.by_subject[change.subject]
+        others = [each.time for each in writes if each is not write and each.change.writer == change.writer]
+
+        def is_nearest(noted: Noted) -> bool:
+            since, until = sorted((noted.time, write.time))
+            return noted.write is None and not any(since <= time <= until for time in others)
+
+        before, after = self.indexes.own.around(change.writer, change.subject, write.time)
+        if before is not None and is_nearest(before):
+            step = replace(step, text=f"{step.text}, after it had {sentence(before.decision)}")
+        elif after is not None and is_nearest(after):
+            step = replace(step, text=f"{step.text}, and then {sentence(after.decision)}")
+        return Link(write, step, partial(self.written, self._implied(write)), "foreign", clause)
 
     def _without_decision(self, write: Write, step: Step) -> Link:
         """Explains the write of a program that has noted no reason for it."""
@@ -92,7 +112,8 @@ class Causes:
     def _is_forced(self, write: Write) -> bool:
         """Returns whether a user has removed a pod whose containers may still run."""
         change = write.change
-        is_removal = change.by == "user" and change.verb == "delete" and "removed" in change.aspects
+        is_of_user = change.by == "user" or change.writer in self.indexes.added
+        is_removal = is_of_user and change.verb == "delete" and "removed" in change.aspects
         if not is_removal or not change.node:
             return False
         return self.indexes.changes.last(change.subject, change.revision, "ended") is None
@@ -252,8 +273,10 @@ class Causes:
             case Awaited():
                 return self._links_of(trigger.subject, span.since if span else noted.time)
             case Received():
-                sent = indexes.own.before_sending(noted, trigger)
-                return [self.decided(sent)] if sent else []
+                sent = indexes.messages.sending(trigger.peer, noted.host, trigger.id)
+                order = sent.at.order if sent else order_of(trigger.boot, trigger.lamport)
+                earlier = indexes.own.about_same_subject(noted, trigger.peer, order)
+                return [self.decided(earlier)] if earlier else []
 
     def _former_leader(self, noted: Noted, silence: Silence, at: float) -> list[Link]:
         """A leader is also silent because it had stopped leading by that time."""

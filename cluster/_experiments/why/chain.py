@@ -6,6 +6,7 @@ from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 
 from cluster._experiments.why.answer import YOU, Origin, Root, Step
+from cluster._experiments.why.decision_index import Noted
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.exhaustion import exhaustion_clause, is_exhaustion
 
@@ -72,6 +73,8 @@ class State:
     is_lacking: bool = False
     """Says that something is wrong although nothing is awaited."""
     latest: str = ""
+    own_decision: Noted | None = None
+    """The decision of one of the user's own hosts, if the state is that this host has made it."""
 
     @property
     def links(self) -> list[Link]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from cluster._experiments.history.effects import Effect
@@ -58,6 +58,10 @@ class Evidence:
     """The checks need the whole run to tell which of the `operations` were lost."""
     secrets: Callable[[], SecretFilter | None] = lambda: None
     """Returns the filter of the answers. For a cluster it reads the store, so it is called only for an answer."""
+    added: Sequence[str] = ()
+    """The kinds of the hosts that the user has added."""
+    traffic: Callable[[], Iterable[Record]] = tuple
+    """Returns records among which are the sendings and arrivals of those hosts' messages, if any are at hand."""
 
     @property
     def has_reasons(self) -> bool:

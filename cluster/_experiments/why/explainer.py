@@ -28,6 +28,7 @@ from cluster._experiments.why.object_states import object_state, with_consequenc
 from cluster._experiments.why.objects import Objects
 from cluster._experiments.why.operation_states import operation_state
 from cluster._experiments.why.own_decisions import question_of
+from cluster._experiments.why.precedents import Precedents
 from cluster._experiments.why.subjects import Subjects
 from cluster._world.decisions.own_words import PREFIX
 
@@ -42,6 +43,7 @@ class Explainer:
         self._indexes = indexes = Indexes(evidence)
         self.anomalies = indexes.anomalies
         self._causes: Causes = Causes(indexes, lambda subject, at: object_state(self._causes, subject, at).links)
+        self._precedents = Precedents(self._causes)
         self._inquiry_at = lru_cache(maxsize=2)(self._new_inquiry)
         components = filter(indexes.processes.of_component, ("store", "scheduler", "controller-manager"))
         decided = [subject for subject in indexes.decisions.by_subject if subject.startswith("leader:")]
@@ -63,13 +65,16 @@ class Explainer:
             return self._explain_operation(self._operation_number(operation[1]))
         when = self._evidence.now if at is None else min(at, self._evidence.now)
         if self._indexes.own.is_about_one(subject):
-            return answer_of(subject, self._own_state(subject, when), self._evidence.machines)
+            return self._answer_of(subject, self._own_state(subject, when))
         subject = self._find(subject)
-        answer = answer_of(subject, self._state(subject, when), self._evidence.machines)
+        answer = self._answer_of(subject, self._state(subject, when))
         if when < self._evidence.now:
             answer = replace(answer, as_of=when)
         others = (fault for fault in touching(self._indexes, subject, when) if fault.id not in answer.faults)
         return replace(answer, in_force=tuple(fault.text for fault in others))
+
+    def _answer_of(self, subject: str, state: State) -> Answer:
+        return self._precedents.added_to(answer_of(subject, state, self._evidence.machines), state)
 
     def subjects(self) -> list[str]:
         """Returns the roles and the objects, also the deleted ones, about which something is recorded."""
@@ -99,9 +104,7 @@ class Explainer:
         is_failed_request = (
             operation.asks_service and operation.outcome != "ok" and bool(operation.failure or operation.error)
         )
-        answer = answer_of(
-            subject, replace(state, is_lacking=True) if is_failed_request else state, self._evidence.machines
-        )
+        answer = self._answer_of(subject, replace(state, is_lacking=True) if is_failed_request else state)
         if not is_failed_request or answer.roots or any(map(is_exhaustion, answer.steps)):
             return answer
         parts = self._object_state(f"Service/{operation.service}", operation.start).parts

@@ -103,8 +103,8 @@ def decision_state(causes: Causes, noted: Noted) -> State:
     """Returns a decision of one of the user's own hosts, with its causes."""
     text, link = f"{noted.host} {sentence(noted.decision)}", causes.decided(noted)
     if not noted.decision.because:
-        return State(f"{text}, and named no cause", consequences=[link])
-    return State(text, [link])
+        return State(f"{text}, and named no cause", consequences=[link], own_decision=noted)
+    return State(text, [link], own_decision=noted)
 
 
 def machine_state(causes: Causes, machine: str, at: float) -> State:

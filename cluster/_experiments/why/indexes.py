@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from functools import cached_property
 
 from cluster._experiments.why.anomalies import Anomalies
 from cluster._experiments.why.busy_machine import BusyMachine
@@ -12,7 +13,8 @@ from cluster._experiments.why.evidence import Evidence, Fault
 from cluster._experiments.why.ledger import Ledger
 from cluster._experiments.why.obstacles import Obstacles
 from cluster._experiments.why.own_decisions import OwnDecisions
-from cluster._experiments.why.processes import PROCESS_EVENTS, Processes
+from cluster._experiments.why.own_messages import OwnMessages
+from cluster._experiments.why.processes import PROCESS_EVENTS, Processes, component_of
 from cluster._world.decisions.values import CHANGE, DECISION
 from cluster._world.hindrances import HINDERED
 from cluster._world.journal import Record
@@ -28,7 +30,8 @@ class Indexes:
             notes["process" if note[4] in PROCESS_EVENTS else note[4]].append(note)
         self.evidence = evidence
         self.roles = notes["role"]
-        self.changes = ChangeIndex(notes[CHANGE])
+        self.added = frozenset(host for host in evidence.machines if component_of(host) in evidence.added)
+        self.changes = ChangeIndex(map(self._with_own_writer, notes[CHANGE]))
         self.processes = Processes(evidence, notes["process"])
         self.decisions = DecisionIndex(notes[DECISION], self.changes, self.processes)
         self.own = OwnDecisions(self.decisions.all)
@@ -40,6 +43,17 @@ class Indexes:
         for fault in evidence.faults:
             for subject in fault.subjects:
                 self._faults.setdefault(subject, []).append(fault)
+
+    def _with_own_writer(self, note: Record) -> Record:
+        """An apiserver takes one of the user's hosts for the user, although it is a program."""
+        if note[5]["writer"] not in self.added:
+            return note
+        return (*note[:5], {**note[5], "by": "foreign"})
+
+    @cached_property
+    def messages(self) -> OwnMessages:
+        """Most records of a journal are about messages, so they are read only when an answer needs them."""
+        return OwnMessages(self.evidence.traffic(), self.added)
 
     def faults_on_subject(self, subject: str) -> list[Fault]:
         return self._faults.get(subject, [])

@@ -12,7 +12,7 @@ from cluster._experiments.why.evidence import Evidence, Fault
 from cluster._experiments.why.objects import of_events
 from cluster._world.decisions.values import CHANGE, Change
 from cluster._world.faults import POD
-from cluster._world.journal import JOURNAL_SPOOLING, Record
+from cluster._world.journal import DELIVER, JOURNAL_SPOOLING, SEND, Record
 from cluster._world.reasons import REASONS, UNANSWERED, WITNESSED
 
 _time = itemgetter(0)
@@ -25,7 +25,8 @@ def evidence_of_run(run: Run) -> Evidence:
     now = max(run.meta.seconds, notes[-1][0] if notes else 0.0)
     meta, faults = run.meta, faults_of(run.strikes)
     evidence = Evidence(notes, faults, meta.machines, now, meta.programs, run.operations, engine=meta.engine)
-    evidence = replace(evidence, secrets=lambda: run.secrets)
+    evidence = replace(evidence, secrets=lambda: run.secrets, added=meta.added)
+    evidence = replace(evidence, traffic=lambda: JOURNAL_SPOOLING.select(run.records, (SEND, DELIVER)))
     if meta.in_gym_round:
         return replace(evidence, run=run)  # the objects would show the mistake that the gym has planted
     return replace(evidence, objects=of_events(run.events), run=run)

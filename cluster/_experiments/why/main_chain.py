@@ -83,7 +83,8 @@ def _named_by_check(explainer: Explainer, run: Run, finding: Finding) -> Iterato
     for number in finding.evidence.get("operations") or ():
         if number not in range(len(run.operations)):
             continue
-        if run.operations[number].outcome != "ok" or number in explainer.anomalies:
+        operation = run.operations[number]
+        if operation.outcome != "ok" or number in explainer.anomalies or operation.workload in run.meta.called_hosts:
             yield Question(f"op/{number}")
     if finding.figures.get("lost") and not finding.evidence.get("operations"):
         # The check only counts the writes that the store has dropped in conflicts.

@@ -8,9 +8,12 @@ dropped the messages to a dead host is no cause.
 from __future__ import annotations
 
 import math
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
+from functools import cached_property
+from operator import attrgetter
 from typing import NamedTuple
 
 from cluster._base.cluster_names import split
@@ -91,6 +94,23 @@ class Obstacles:
                 hits = on_link.setdefault((fault.id, hit.how, hit.kind), Hits(fault, hit))
                 hits.spans.append(Span(note[0], note[0] + hit.covers))
                 hits.longest = max(hits.longest, hit.seconds)
+
+    @cached_property
+    def _hits_of_host(self) -> dict[str, list[Hits]]:
+        """Has the hits on what a host has sent, before those on what was sent to it."""
+        found: dict[str, list[Hits]] = {}
+        for (src, _), on_link in self._hits.items():
+            found.setdefault(src, []).extend(on_link.values())
+        for (src, dst), on_link in self._hits.items():
+            if dst != src:
+                found.setdefault(dst, []).extend(on_link.values())
+        return found
+
+    def hits_before(self, host: str, at: float) -> Iterator[tuple[Hits, float]]:
+        """Yields what faults had done to the host's messages and disk by then, each with the time of its last note."""
+        for hits in self._hits_of_host.get(host, ()):
+            if count := bisect_right(hits.spans, at, key=attrgetter("since")):
+                yield hits, hits.spans[count - 1].since
 
     def behind(self, host: str, silence: Silence, span: Span) -> list[Obstacle]:
         """Returns why `host` got no message from the peer within the span."""

@@ -10,8 +10,8 @@ from operator import attrgetter
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._experiments.why.decision_index import Noted
+from cluster._experiments.why.own_messages import Moment, order_of
 from cluster._world.decisions import own_words
-from cluster._world.decisions.values import Received
 
 
 def question_of(noted: Noted) -> str:
@@ -46,12 +46,30 @@ class OwnDecisions:
             raise UsageError(f"nothing is recorded about {question!r}", remedy=printable(f"ask {', '.join(near)}"))
         return _last(self._of_question[question], at)
 
-    def before_sending(self, noted: Noted, message: Received) -> Noted | None:
-        """Returns the sender's last decision about the same subject before it sent the message."""
+    def about_same_subject(self, noted: Noted, sender: str, order: int) -> Noted | None:
+        """Returns the sender's last decision about the same subject before its event with that `order`."""
         subject = own_words.as_stated(noted.decision)[1]
-        decisions = self._of_question.get(f"{message.peer}/{subject}", [])
-        place = bisect_left(decisions, (message.boot, message.lamport), key=attrgetter("boot", "lamport"))
+        decisions = self._of_question.get(f"{sender}/{subject}", [])
+        place = bisect_left(decisions, order, key=_order)
         return decisions[place - 1] if place else None
+
+    def before(self, moment: Moment) -> Noted | None:
+        """Returns the host's last decision before a moment that has an order, if it has made one in the same boot."""
+        decisions = self._of_host.get(moment.host, [])
+        place = bisect_left(decisions, moment.order, key=_order)
+        if not place or moment.order >= order_of(decisions[place - 1].boot + 1, 0):
+            return None
+        return decisions[place - 1]
+
+    def around(self, host: str, subject: str, at: float) -> tuple[Noted | None, Noted | None]:
+        """Returns the host's last decision about an object up to that time, and its first one afterwards."""
+        decisions = self._of_question.get(f"{host}/{subject}", [])
+        place = bisect_right(decisions, at, key=attrgetter("time"))
+        return _last(decisions, at), decisions[place] if place < len(decisions) else None
+
+
+def _order(noted: Noted) -> int:
+    return order_of(noted.boot, noted.lamport)
 
 
 def _last(decisions: list[Noted], at: float) -> Noted | None:

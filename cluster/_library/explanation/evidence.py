@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gc
 import time
+from collections.abc import Container, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
@@ -15,7 +17,8 @@ from cluster._library.connection.session import load_spec
 from cluster._library.explanation.objects_on_disk import disk_in_folder
 from cluster._library.explanation.stored_evidence import with_store
 from cluster._library.simulation.files import simulated_time
-from cluster._world.journal import Record
+from cluster._world.journal import Record, read
+from cluster._world.proc.journal import journal_files
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import FAULTS, hosts_in, read_latest
 from cluster._world.proc.supervisor.event_log import SUPERVISOR
@@ -23,6 +26,8 @@ from cluster._world.reasons import DOWN
 
 CONTROL_PLANE_BYTES, WORKER_BYTES, FAULT_BYTES = 4_000_000, 1_500_000, 500_000
 """So much is read at most, so that an answer takes no longer on a cluster that is old and busy."""
+MESSAGE_BYTES = 16_000_000
+"""So much of the journals of added hosts is read, and only for an answer that follows their messages."""
 
 
 def evidence_of_cluster(layout: Layout) -> Evidence:
@@ -53,8 +58,28 @@ def _read(layout: Layout) -> Evidence:
     now = max(present, latest) if layout.world.is_up() else _stopped_at(records) or latest
     evidence = evidence_of_world([record for record in records if record[0] <= now], machines, now, cluster)
     since = max(part.since for part in parts)
-    evidence = replace(evidence, foreign=upstream_programs(spec), since=since)
+    evidence = replace(evidence, foreign=upstream_programs(spec), since=since, added=tuple(spec.added))
+    evidence = replace(evidence, traffic=partial(_journals_of_added, layout, spec.added))
     return with_store(evidence, spec, partial(disk_in_folder, layout, simulated is not None), layout.root)
+
+
+def _journals_of_added(layout: Layout, kinds: Container[str]) -> Iterator[Record]:
+    """Yields the records of the added hosts, from as many of their latest files as fit into the limit."""
+    sized = []
+    for file in journal_files(layout.world.root / "journal"):
+        if file.host.rpartition("-")[0] in kinds:
+            with suppress(FileNotFoundError):  # it has just been removed for its age
+                status = file.path.stat()
+                sized.append((status.st_mtime, status.st_size, file))
+    chosen, room = [], MESSAGE_BYTES
+    for _, size, file in sorted(sized, reverse=True):
+        room -= size
+        if room < 0:
+            break
+        chosen.append(file)
+    for file in sorted(chosen):
+        with suppress(FileNotFoundError):
+            yield from read(file.path.read_bytes())
 
 
 def _stopped_at(records: list[Record]) -> float | None:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cluster._base.cluster_names import HUB, cluster_of, in_world, split
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.standing import evidence_of_world
 from cluster._library.explanation.stored_evidence import with_store
-from cluster._world.journal import JOURNAL_SPOOLING
+from cluster._world.journal import DELIVER, JOURNAL_SPOOLING, SEND
 from cluster._world.member_world import MemberWorld
 from cluster._world.reasons import REASONS
 from cluster._world.sim import SimWorld
@@ -26,4 +28,6 @@ def evidence_of_simulation(context: RunContext) -> Evidence:
     hosts = (host for name, host in whole.network.hosts.items() if cluster_of(name) == cluster)
     machines = {split(host.name)[1]: split(host.machine.name)[1] for host in hosts}
     evidence = evidence_of_world(records, machines, whole.time(), cluster)
+    traffic = partial(JOURNAL_SPOOLING.select, whole.network.records, (SEND, DELIVER))
+    evidence = replace(evidence, added=tuple(context.spec.added), traffic=traffic)
     return with_store(evidence, context.spec, lambda host: ReadOnlySimDisk(whole.disk_state(in_world(cluster, host))))

@@ -95,7 +95,8 @@ class Awaited(NamedTuple):
 
 
 class Received(NamedTuple):
-    """A message of `kind` has arrived, which `peer` had sent in that `boot` at the Lamport time `lamport`.
+    """A message of `kind` has arrived, which `peer` had sent in that `boot` with that `id`. Earlier releases did not
+    record the id. `lamport` is the Lamport time of its sending, or in the simulator that of its arrival.
 
     The cause is the last decision about the same subject that the peer had made before it sent the message."""
 
@@ -103,6 +104,7 @@ class Received(NamedTuple):
     kind: str
     boot: int
     lamport: int
+    id: int = 0
 
 
 Trigger = Saw | Counted | Silence | Earlier | Started | Struck | Awaited | Received
