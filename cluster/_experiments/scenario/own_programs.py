@@ -79,5 +79,6 @@ def check_problems(check: CheckSpec, scenario: Scenario) -> Iterator[tuple[str, 
         yield f"two own checks are called {name!r}", "names that tell them apart"
     if check.options.get("objects") and scenario.shape.only != "cluster":
         yield f"a cluster of the {scenario.shape.only} alone has no API objects", "cluster.only: cluster"
-    if not (check.options.get("objects") or scenario.workloads or scenario.nemesis or scenario.shape.add):
+    asks = check.options.get("objects") or check.options.get("messages")
+    if not (asks or scenario.workloads or scenario.nemesis or scenario.shape.add):
         yield "this own check has nothing to look at", "a workload, `cluster.add`, or the option `objects: [Pod]`"
