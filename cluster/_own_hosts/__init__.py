@@ -4,6 +4,7 @@ component       what a world starts: it loads the file, and calls the function w
 face            `capstan.Host`, with its `inbox`, `disk`, `store` and `api`; it wraps what Capstan's components use
 showing         turns the calls of `Host.show` into differences for the journal
 rules           loads and asks the function of an `invariant` or an `eventually`
+workload_calls  finds the line of a wrong answer to a workload's client, and the operations that are never received
 loading         executes the file anew for each boot, and checks the function against its arguments
 in_memory       does the same for a function that was given as an object, as from a notebook's cell
 rewriting       adds the calls of `guard` to the file's syntax tree

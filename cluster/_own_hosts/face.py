@@ -6,7 +6,6 @@ import asyncio
 import difflib
 import json
 import math
-import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -14,6 +13,7 @@ from random import Random
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeGuard, get_args, overload
 
+from cluster._base.added_hosts import MESSAGE_KIND, WRONG_ANSWER
 from cluster._base.config import Etcd, Timing
 from cluster._base.errors import UsageError
 from cluster._own_hosts.disk import Disk
@@ -22,6 +22,7 @@ from cluster._own_hosts.inbox import Inbox
 from cluster._own_hosts.limits import UNRECEIVED, Piles, in_mib
 from cluster._own_hosts.mistakes import own_line
 from cluster._own_hosts.showing import OwnState
+from cluster._own_hosts.workload_calls import WorkloadCalls
 from cluster._world import host as world
 from cluster._world import wire
 from cluster._world.decisions import own_words
@@ -39,7 +40,6 @@ MOST_WAITING = 100_000
 _KINDS_REMEMBERED = 100
 LARGEST_BODY = 1 << 20
 LARGEST_FACTS = 1 << 14
-_WORD = re.compile(r"[\w.:-]{1,60}", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +103,7 @@ class Host:
         """The other hosts of this one's kind, in the order of their numbers."""
         self._known = set(self._hosts)
         self._inbox = Inbox()
+        self._workloads = WorkloadCalls(host, self._hosts)
         self._sent_at: dict[str, TracebackType | None] = {}
         """The line at which this host has first sent each kind. Its peers mostly run the same code."""
         self._calls: dict[int, asyncio.Future[world.Envelope]] = {}
@@ -142,6 +143,7 @@ class Host:
         """Returns the oldest message of one of these kinds, or of any. It returns None after `timeout` seconds."""
         for kind in kinds:
             _word(kind, "kind of message")
+        self._workloads.note_receive(kinds)
         envelope = self._inbox.take_now(kinds)
         if envelope is None:
             try:
@@ -169,6 +171,9 @@ class Host:
     def _peer(self, name: str) -> str:
         if not isinstance(name, str):
             raise UsageError(f"{name!r} is not the name of one host", remedy="name one of host.peers at a time")
+        if self._workloads.is_client(name):
+            remedy = "answer its request with message.reply(), on the host that has got it"
+            raise UsageError(f"{name} is a workload's client, and takes nothing but answers", remedy=remedy)
         if name in self._known:
             return name
         if _kind_of(name) in self._around.growing and name in self._host.names():
@@ -180,10 +185,16 @@ class Host:
         self._piles.add_sent(kind, _size_of_body(body))
         if kind not in self._sent_at and len(self._sent_at) < _KINDS_REMEMBERED:
             self._sent_at[kind] = own_line()
+        if answers and self._workloads.is_client(to):
+            self._workloads.note_reply(to, answers)
         return self._host.bus.send(to, kind, body, corr=answers, timeout=timeout)
 
     def _deliver(self, envelope: world.Envelope) -> None:
-        if not envelope.corr:
+        if envelope.kind == WRONG_ANSWER:
+            if mistake := self._workloads.mistake(envelope):
+                self._guard.fail(mistake)
+        elif not envelope.corr:
+            self._workloads.note_arrival(envelope)
             self._known.add(envelope.src)
             if self._inbox.put(envelope) > MOST_WAITING:
                 text = f"over {MOST_WAITING:,} messages of the kind {envelope.kind!r} have not been received"
@@ -310,7 +321,7 @@ def _nearest(name: str, known: Iterable[str]) -> str:
 
 
 def _word(text: str, what: str) -> str:
-    if not isinstance(text, str) or not _WORD.fullmatch(text):
+    if not isinstance(text, str) or not MESSAGE_KIND.fullmatch(text):
         raise UsageError(f"{text!r} is no {what}", remedy="write a word of up to 60 letters, digits, `.`, `_` and `-`")
     if text.startswith("raft."):  # the journal and the pages would read the body as a message of the store
         raise UsageError(f"{text!r} is a kind of the store's messages", remedy=f"write {text.removeprefix('raft.')!r}")
