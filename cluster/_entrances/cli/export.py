@@ -12,15 +12,24 @@ from cluster._base.printable import printable
 from cluster._base.spreadsheet import csv_lines
 from cluster._experiments.report.rows import TABLES
 from cluster._library.experiments.runs import load_run
-from cluster._library.experiments.tables import find_table, recorded_scenario, rows_of, write_text
+from cluster._library.experiments.tables import (
+    BODY,
+    MESSAGES,
+    find_table,
+    recorded_scenario,
+    rows_of,
+    with_bodies,
+    write_text,
+)
 
 
 @click.command("export")
 @click.argument("folder", metavar="DIR", type=click.Path(path_type=Path))
 @click.argument("table", required=False)
 @click.option("--out", "target", type=click.Path(path_type=Path), help="Folder for the files.  [default: DIR]")
-def export_command(folder: Path, table: str | None, target: Path | None) -> int:
-    """Write the run that is recorded in DIR as CSV files: operations, events, faults, decisions and failover.
+@click.option("--bodies", is_flag=True, help="Give each message of a simulated run its body.")
+def export_command(folder: Path, table: str | None, target: Path | None, bodies: bool = False) -> int:
+    """Write the run in DIR as CSV files: operations, events, faults, decisions, messages and failover.
 
     With TABLE and without --out, print that one table. The columns are described in docs/reference/data.md.
 
@@ -28,8 +37,13 @@ def export_command(folder: Path, table: str | None, target: Path | None) -> int:
     wanted = TABLES if table is None else {table: find_table(table, TABLES)}
     run, _, missing = load_run(folder)
     scenario = recorded_scenario(folder, run)
+    # These come first, so that nothing is written if the run has no bodies.
+    messages = with_bodies(table or MESSAGES, run, folder, scenario) if bodies else None
     for name, each in wanted.items():
-        lines = csv_lines(each.columns, rows_of(run, name, scenario))
+        if name == MESSAGES and messages is not None:
+            lines = csv_lines((*each.columns, BODY), messages)
+        else:
+            lines = csv_lines(each.columns, rows_of(run, name, scenario))
         if table is not None and target is None:
             _print(lines)
         else:

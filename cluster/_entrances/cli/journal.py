@@ -77,14 +77,14 @@ async def print_journal(cluster: str, flags: Flags) -> int:
 def print_journal_of_run(place: Path, flags: Flags) -> int:
     # These imports are slow, and a running cluster does without them.
     from cluster._experiments.execution import run_directory
-    from cluster._library.messages.replay import ReplayedBodies
+    from cluster._library.messages.run_bodies import bodies_of
 
     if flags["follow"]:
         raise UsageError("a recorded run does not go on", place="--follow", remedy="--bodies shows what it has sent")
     run, _ = run_directory.load(place)
     wanted = _filter_of(flags, {record[2] for record in run.records}, place)
     since = 0.0 if flags["since"] is None else run.meta.seconds - flags["since"]
-    body_of = ReplayedBodies(place, run, wanted, since).body_of if flags["bodies"] else None
+    body_of = bodies_of(run, place, wanted, since).body_of if flags["bodies"] else None
     joined = Summaries().join(run.for_showing().records)
     records: Iterable[Record] = (r for r in joined if wanted.has_host(r[2]) and wanted.has_record(r))
     if run.meta.world != "sim":

@@ -12,9 +12,8 @@ from cluster._base.units import parse_duration
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.history.run import Run
 from cluster._library.experiments.runs import COMPARISON, PAGE, load_run
-from cluster._library.messages.replay import ReplayedBodies
+from cluster._library.messages.run_bodies import bodies_of
 from cluster._library.spec.option_names import renamed
-from cluster._world.message_filter import MessageFilter
 
 _BODIES_BEFORE = 10.0
 """A page has room for only so many bodies. With --around, they begin so many seconds before that time."""
@@ -30,7 +29,7 @@ _BODIES_BEFORE = 10.0
     help="File to write.  [default: a file in the (last) folder]",
 )
 @click.option("--around", default="", metavar="TIME", help="Draw the messages of a long run around this time: 420s.")
-@click.option("--bodies", is_flag=True, help="Replay a simulated run, so that a click on a message shows its body.")
+@click.option("--bodies", is_flag=True, help="Let a click on a message of a simulated run show its body.")
 @click.option("--open", "show", is_flag=True, help="Open the page in a browser.")
 def report_command(
     folders: tuple[Path, ...], target: Path | None, around: str, show: bool, bodies: bool = False
@@ -68,7 +67,7 @@ def _page(folder: Path, run: Run, verdict: Verdict, around: str, *, bodies: bool
     if time is not None and time > (seconds := run.meta.seconds):
         raise UsageError(f"the run has ended before {around}", place="--around", remedy=f"at most {int(seconds)}s")
     since = 0.0 if time is None else time - _BODIES_BEFORE
-    body_of = ReplayedBodies(folder, run, MessageFilter(), since).body_of if bodies else None
+    body_of = bodies_of(run, folder, since=since).body_of if bodies else None
     return render_report(run, verdict, around=time, body_of=body_of)
 
 

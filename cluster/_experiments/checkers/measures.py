@@ -6,7 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from cluster._experiments.checkers import own_check
+from cluster._experiments.checkers import message_counts, own_check
 from cluster._experiments.checkers.checker import Finding, Measure, Verdict
 from cluster._experiments.checkers.failover_timeline import STEPS
 from cluster._experiments.checkers.registry import CheckRequest, check_named
@@ -28,6 +28,7 @@ _MEANINGS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(_PERCENTILES, "seconds by which reads were stale"),
     },
     "latency": dict.fromkeys((*_PERCENTILES, "max"), "seconds until the answer"),
+    message_counts.NAME: message_counts.MEANINGS,
     "failover": {
         "seconds": "seconds from the fault to the new leader",
         "firstWrite": "seconds from the fault to the next write",
@@ -79,6 +80,10 @@ def _label(check: CheckRequest, checks: Sequence[CheckRequest]) -> str:
     words = [check.check]
     for name, option in check_named(check.check).options.items():
         value = check.options.get(name)
-        if value and option.type in ("text", "word") and any(other.options.get(name) != value for other in others):
+        if not value or all(other.options.get(name) == value for other in others):
+            continue
+        if option.type in ("text", "word"):
             words.append(str(value))
+        elif option.type == "words" and check.check == message_counts.NAME:  # older measures have to keep their names
+            words += [value] if isinstance(value, str) else value
     return "-".join(words)

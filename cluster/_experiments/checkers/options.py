@@ -8,14 +8,15 @@ from __future__ import annotations
 import difflib
 import math
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
 from cluster._base.errors import UsageError
 from cluster._base.timers import Delay, Timers, excess
-from cluster._base.units import parse_duration, parse_share
+from cluster._base.units import format_number, parse_duration, parse_share, parse_size
 
-OptionType = Literal["duration", "share", "number", "integer", "flag", "word", "words", "text", "program"]
+OptionType = Literal["duration", "share", "bytes", "number", "integer", "flag", "word", "words", "text", "program"]
 Clock = Callable[[], float]
 
 
@@ -105,6 +106,12 @@ def _number(option: Option, value: Any) -> float:
     return _bounded(option, _plain(value, "a number"))
 
 
+def _bytes(option: Option, value: Any) -> float:
+    with suppress(UsageError):
+        return parse_size(format_number(value) if type(value) in (int, float) and 0 <= value < math.inf else str(value))
+    raise ValueError("a size")
+
+
 def _integer(option: Option, value: Any) -> int:
     number = _plain(value, "a whole number")
     if not math.isfinite(number) or number != int(number):
@@ -158,6 +165,7 @@ def _plain(value: Any, what: str) -> float:
 
 _UNITS: Mapping[str, Callable[..., float]] = {"duration": parse_duration, "share": parse_share}
 _READERS: Mapping[str, Callable[[Option, Any], Any]] = {
+    "bytes": _bytes,
     "number": _number,
     "integer": _integer,
     "flag": _flag,

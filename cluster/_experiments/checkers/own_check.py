@@ -29,13 +29,17 @@ OPTIONS = {
     "name": Option("text", "name in the verdict; default: what `run` says", ""),
     "workload": Option("text", "give it only the operations of this workload", ""),
     "objects": Option("words", "kinds of API objects whose final state it gets, such as Pod", ()),
+    "messages": Option("words", "kinds of messages that it gets, which may be patterns; '*' gives all", ()),
     "within": Option("duration", "time limit of the program", 60.0),
 }
 
 
 def question(options: Mapping[str, Any]) -> str:
     """Returns the key under which a run keeps the answer to a check with these options."""
-    return json.dumps([options.get(name) or "" for name in ("run", "workload", "objects", "cluster", "within")])
+    asked = [options.get(name) or "" for name in ("run", "workload", "objects", "cluster", "within")]
+    if options.get("messages"):  # the keys in the folders of earlier releases lack it
+        asked.append(options["messages"])
+    return json.dumps(asked)
 
 
 def shown(run: Run, workload: str) -> list[int]:

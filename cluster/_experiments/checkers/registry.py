@@ -15,6 +15,7 @@ from cluster._experiments.checkers import (
     failover,
     fairness,
     inspection,
+    message_counts,
     own_check,
     partial_cuts,
     raft,
@@ -159,6 +160,7 @@ _MODULES = (
     crash_states,
     own_check,
     state_rules,
+    message_counts,
 )
 CHECKS: Mapping[str, Check] = {
     name: clusters.with_option(for_one_workload(check) if check.needs.clients and not check.needs.requests else check)

@@ -6,12 +6,15 @@ import json
 from collections.abc import Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import cache, partial
 from operator import itemgetter
 from typing import Any
 
+from cluster._base.cluster_names import cluster_of
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers import clusters, own_check
 from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.message_counts import is_among
 from cluster._experiments.checkers.observation import observation_of
 from cluster._experiments.checkers.options import resolve
 from cluster._experiments.execution.observer import KINDS
@@ -19,14 +22,17 @@ from cluster._experiments.execution.user_program import ProgramError, UserProgra
 from cluster._experiments.execution.workloads.own_protocol import describe_line, one_line, parse_line, request_for
 from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.history.absences import absences_by_host
+from cluster._experiments.history.bodies import as_json_data, is_own_message
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.own_hosts import decisions_in
 from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation
 from cluster._experiments.history.run import EVENT_SPOOLING, Run
+from cluster._experiments.report.message_rows import message_rows
 from cluster._experiments.scenario.model import CheckSpec, Scenario
 from cluster._experiments.scenario.own_programs import checks_of, programs
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._kubernetes.api import meta
+from cluster._world.journal import JOURNAL_SPOOLING, SEND
 
 MAX_REASON = 1000
 """Characters that are kept of an answer's reason."""
@@ -51,6 +57,9 @@ def with_answers(run: Run, scenario: Scenario) -> Run:
             "lookedAt": sum(map(len, (given["history"], given["decisions"], given["final"]["objects"])))
         }
         try:
+            if options["messages"]:
+                given["messages"] = _messages(run, options)
+                row["lookedAt"] += len(given["messages"])
             row["answer"] = _ask(options, scenario.folder, given)
         except ProgramError as error:
             row["problem"] = f"the check at {check.place} gave no verdict: {error}"
@@ -105,6 +114,23 @@ def _of_own_hosts(run: Run) -> dict[str, Any]:
         for absence in absences.get(host, ())
     ]
     return {"decisions": decisions, "hosts": hosts, "downtimes": sorted(downtimes, key=itemgetter("start"))}
+
+
+def _messages(run: Run, options: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """A message has the key `body` only if that is known, so that no check takes a missing body for None."""
+    if not JOURNAL_SPOOLING.select(run.records, (SEND,)) and run.meta.world != "sim":
+        raise ProgramError("the run has recorded no messages, as with `journal: events`")
+    is_wanted = cache(partial(is_among, patterns=options["messages"]))
+    own = (body for body in run.bodies or () if is_own_message(body[0][2], body[0][6], run.meta.added))
+    bodies = {(sent[2], sent[7]): packed for sent, packed in own}
+    messages = []
+    for row in message_rows(run):
+        if not is_wanted(row.kind) or options["cluster"] not in ("", cluster_of(row.sender)):
+            continue
+        messages.append(row._asdict())
+        if packed := bodies.get((row.sender, row.id)):
+            messages[-1]["body"] = as_json_data(packed)
+    return messages
 
 
 def _operation(index: int, o: Operation) -> dict[str, Any]:

@@ -5,6 +5,7 @@
     history.msgpack      operations of the clients
     journal.msgpack      messages and events of the hosts
     events.msgpack       changes that the observers saw
+    bodies.msgpack       the bodies of the messages of a simulated run that no replay repeats; only its owner reads it
     secrets.json         secret values in the msgpack files that the scenario does not name, so that readers mask them
     verdict.json         results of the checks
     log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
@@ -45,6 +46,7 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.own_check import masked_finals
 from cluster._experiments.execution.source import source
 from cluster._experiments.history.absences import with_absences
+from cluster._experiments.history.bodies import Body
 from cluster._experiments.history.effects import Absence
 from cluster._experiments.history.fault_record import ClientPlace
 from cluster._experiments.history.old_failures import failure_from_words
@@ -78,10 +80,13 @@ FORMAT = 1
 CHUNK = 1 << 20
 SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
 HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
+BODIES = "bodies.msgpack"
 QUOTED = "secrets.json"
 _POD_LOGS, _CLIENT_LOGS, _PREVIOUS = "log/pods", "log/clients", ".previous"
 _MEMBERS = "members"
 _BY_UMASK = 0o666
+_BODY_TYPES = [str, int, str, str, str, int, int, int, bytes]
+"""A row of the bodies has the two times and these other fields of a sending's record, and then the body."""
 _this_source = cache(source)
 
 
@@ -125,6 +130,7 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     _write_summary(directory, replace(run, meta=replace(run.meta, complete=False)), place)
     _write_rows(directory / HISTORY, (_operation_row(o) for o in run.operations), mode)
     _write_rows(directory / JOURNAL, run.records, mode)
+    _write_bodies(directory / BODIES, run.bodies)
     if run.meta.added and run.meta.world == "sim":  # real processes write their own logs
         _write_printed(directory, run, mode)
     _write_observed(directory, run, mode)
@@ -136,6 +142,31 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     if verdict is not None:
         _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
     _write_summary(directory, run, place)
+
+
+def _write_bodies(path: Path, bodies: Sequence[Body] | None) -> None:
+    """The file is always private, because a body may have a password that nothing else in the run shows."""
+    if bodies is None:
+        path.unlink(missing_ok=True)  # it would be that of another run
+    else:
+        _write_rows(path, ((*sent, packed) for sent, packed in bodies), PRIVATE)
+
+
+def load_bodies(directory: Path) -> list[Body] | None:
+    """Returns None if the run has kept no bodies. Raises UsageError if their file cannot be read."""
+    path = directory / BODIES
+    if not path.exists():
+        return None
+    try:
+        rows = list(_read_rows(path))
+    except OSError as error:
+        remedy = "ask its owner, or run the scenario again"
+        raise UsageError(f"cannot be read: {error.strerror}", place=str(path), remedy=remedy) from None
+    written = (_read_json(directory / SUMMARY).get("counts") or {}).get("bodies")
+    if len(rows) != written or any(list(map(type, row[2:])) != _BODY_TYPES for row in rows):
+        text = "this file is damaged, or belongs to another run"
+        raise UsageError(text, place=str(path), remedy="run the scenario again")
+    return [(row[:-1], row[-1]) for row in rows]
 
 
 def _write_observed(directory: Path, seen: Run | MemberRecord, mode: int) -> None:
@@ -247,6 +278,8 @@ def _short_files(loaded: dict[str, tuple[int, str]], written: dict[str, int]) ->
 
 def _write_summary(directory: Path, run: Run, place: str) -> None:
     counts = {"operations": len(run.operations), "records": len(run.records), "events": len(run.events)}
+    if run.bodies is not None:
+        counts["bodies"] = len(run.bodies)
     data = {
         "format": FORMAT,
         "place": place,

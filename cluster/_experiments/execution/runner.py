@@ -20,6 +20,7 @@ from cluster._base.config import labs_in
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.spool import IndexedTuple, Spool
 from cluster._experiments.execution import cluster_hosts, cluster_setup, container_logs, final_state, known_secrets
+from cluster._experiments.execution.body_keeping import keeper_for, tapping
 from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.disabling import disable_mechanisms
 from cluster._experiments.execution.evidence import confirm_faults, data_path_outages, unexpected_ends
@@ -87,6 +88,7 @@ class Runner:
         self.at_checkpoint: Callable[[], None] = lambda: None
         """It is called at each checkpoint (branching.py), and may call `continue_as`."""
         self._machines: dict[Address, str] = {}
+        self._kept = keeper_for(self.context)
         self._complete = False
         self._before_states: Run | None = None
         self._sweeps: list[crash_states.Sweep] = []
@@ -106,6 +108,10 @@ class Runner:
     async def run(self) -> None:
         """Run the scenario to its end. An unexpected error is raised again after healing; a StatusError or TimeoutError
         is recorded as the run's problem."""
+        with tapping(self.world, self._kept):
+            await self._run_phases()
+
+    async def _run_phases(self) -> None:
         try:
             async with self._unless_broken():
                 await self._until_healing()
@@ -381,6 +387,7 @@ class Runner:
             marks=self._marks(),
             contacts=log.traffic.contacts,
             intervals=tuple(log.computed.intervals()) if log.computed else (),
+            bodies=None if self._kept is None else tuple(self._kept.bodies),
         )
 
     def _marks(self) -> Marks:

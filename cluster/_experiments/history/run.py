@@ -15,6 +15,7 @@ from typing import Any, Literal, Protocol, TypeVar
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.spool import Spooling
+from cluster._experiments.history.bodies import Body
 from cluster._experiments.history.effects import Effect, EffectKind, Manner
 from cluster._experiments.history.fault_record import ClientPlace, FaultRecord
 from cluster._experiments.history.fault_record import Eviction as Eviction
@@ -403,6 +404,8 @@ class Run:
     """The outcomes of computed requests. A run's folder keeps only the operations that were made from them."""
     secrets: SecretFilter | None = field(default=None, compare=False)
     """Masks what is made from the `records`, which checks need as they were. It is None if the run has no secret."""
+    bodies: Sequence[Body] | None = field(default=None, compare=False)
+    """The unmasked bodies of messages, if the run has kept any. `run_directory.load` leaves them on the disk."""
 
     def for_showing(self) -> Run:
         """Returns the run with the secret values in its `records` masked, which is no longer fit to be judged."""

@@ -164,6 +164,21 @@ class Secrets:
         own = [value for value in places.values - self._search.values if not self._search.is_part_of_name(value)]
         return _with_texts(masked, SecretSearch(own, places.names).masked) if own else masked
 
+    def in_own_body(self, body: Any) -> Any:
+        """Masks the body of a message of the user's hosts. A number such as a fencing `token` stays readable."""
+        return self._with_public_numbers(self.in_data(body), body, "")
+
+    def _with_public_numbers(self, masked: Any, data: Any, name: str) -> Any:
+        if isinstance(masked, dict) and isinstance(data, dict):
+            pairs = zip(masked.items(), data.values(), strict=False) if len(masked) == len(data) else ()
+            restored = {key: self._with_public_numbers(inner, plain, key) for (key, inner), plain in pairs}
+            return {self.in_text(key): inner for key, inner in (restored or masked).items()}
+        if isinstance(masked, list) and isinstance(data, list):
+            return [self._with_public_numbers(*pair, name) for pair in zip(masked, data, strict=True)]
+        if type(data) is not int:
+            return masked
+        return MASK if _PASSWORD_FACT.search(name) or self.in_text(str(data)) != str(data) else data
+
     def in_message_about_secret(self, body: Any) -> Any:
         return SecretPlaces(self._placeholder).in_message_about_secret(body)
 

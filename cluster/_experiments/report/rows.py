@@ -22,6 +22,7 @@ from cluster._experiments.history.record import NEVER, Operation
 from cluster._experiments.history.run import ObjectEvent, Run
 from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.report.failover_clocks import node_failovers
+from cluster._experiments.report.message_rows import MessageRow, message_rows
 from cluster._experiments.report.messages import match_messages
 from cluster._experiments.report.verdict import plain
 from cluster._kubernetes.api import meta, views
@@ -179,5 +180,6 @@ TABLES: Mapping[str, Table] = {
     "events": _table("time kind name event machine state ready text facts", _events),
     "faults": _table("id action name targets start end evidence effect error", _faults),
     "decisions": _table("time host subject rule text facts", _decisions),
+    "messages": Table(MessageRow._fields, message_rows),
     "failover": _table("fault node workload step time seconds earliest latest text", _failover),
 }

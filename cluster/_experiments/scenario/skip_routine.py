@@ -36,7 +36,7 @@ def _obstacles(scenario: Scenario, world: str, steps: Iterable[Step], conditions
     timers = scenario.shape.timers
     longer = (name for name in timers if name not in (HEARTBEAT, ELECTION) and excess("kubernetes", timers, {name: 1}))
     yield from (f"a {name} longer than Kubernetes' own" for name in longer)
-    yield from (f"the check {each.check}" for each in scenario.checks if each.check in CHECKS_OF_LEASES)
+    yield from (f"the check {each.check}" for each in scenario.checks if each.check in (*CHECKS_OF_LEASES, "messages"))
     for step in steps:
         if ACTIONS[step.action].group in RAFT_GROUPS or step.action == "runtime":
             yield f"the action {step.action}"

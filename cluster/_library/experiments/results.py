@@ -105,12 +105,15 @@ class Result:
 
         return ask(evidence_in_run(self.run, cluster), subject, namespace, at)
 
-    def rows(self, table: str) -> list[dict[str, Any]]:
-        """Returns the table "operations", "events", "faults", "decisions" or "failover", as `capstan export` does.
+    def rows(self, table: str, *, bodies: bool = False) -> list[dict[str, Any]]:
+        """Returns the table "operations", "events", "faults", "decisions", "messages" or "failover" of `export`.
 
-        Each row is a flat dict with the same keys, so `pandas.DataFrame` takes the list (docs/reference/data.md)."""
-        from cluster._library.experiments.tables import rows_of
+        Each row is a flat dict with the same keys, so `pandas.DataFrame` takes the list (docs/reference/data.md).
+        With `bodies`, each message of a simulated run has its `body`."""
+        from cluster._library.experiments.tables import rows_of, with_bodies
 
+        if bodies:
+            return list(with_bodies(table, self.run, self.folder, self._scenario))
         return list(rows_of(self.run, table, self._scenario))
 
     def _repr_html_(self) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from cluster._base.durable import replacing
 from cluster._base.errors import UsageError
@@ -20,6 +20,8 @@ from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.yaml_source import suggest
 
+MESSAGES, BODY = "messages", "body"
+"""The table that has bodies on request, and their column."""
 _Table = TypeVar("_Table")
 
 
@@ -37,6 +39,16 @@ def rows_of(run: Run, table: str, scenario: Scenario | None) -> Iterator[Row]:
     secrets.add_file(run.scenario)
     secrets.add_objects("Pod", (event.object for event in observer_events(run, "Pod") if event.type == "ADDED"))
     return wanted.rows(run.for_showing(), secrets)
+
+
+def with_bodies(table: str, run: Run, folder: Path | None, scenario: Scenario | None) -> Iterator[Row]:
+    """Returns the rows of the messages, each with its body. Raises UsageError if the run cannot give bodies."""
+    from cluster._library.messages.run_bodies import bodies_of  # a slow import that other tables do without
+
+    if find_table(table, TABLES) is not TABLES[MESSAGES]:
+        raise UsageError(f"the table {table} has no bodies", remedy=f"ask for the table {MESSAGES}")
+    bodies, rows = bodies_of(run, folder, scenario=scenario), rows_of(run, table, scenario)
+    return ({**row, BODY: bodies.text_of(cast(str, row["sender"]), cast(int, row["id"]))} for row in rows)
 
 
 def recorded_scenario(folder: Path, run: Run) -> Scenario | None:

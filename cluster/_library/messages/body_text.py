@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from typing import Any
 
 from cluster._experiments.history.secret_places import PublicText
@@ -34,6 +35,27 @@ def body_text(kind: str, packed: bytes, secrets: Secrets | None) -> str:
         return json.dumps(mask(_readable(decoded(kind, unpack(packed)), shows_quotes=secrets is not None)))
     except (ValueError, TypeError, LookupError, RecursionError):
         return _size(len(packed))
+
+
+def own_body_text(packed: bytes, secrets: Secrets) -> str:
+    """Does the same for a message of the user's own hosts, whose kind says nothing about its form."""
+    try:
+        body = _readable(_with_texts(unpack(packed)), shows_quotes=True)
+        return json.dumps(secrets.in_own_body(body))
+    except (ValueError, TypeError, RecursionError):
+        return _size(len(packed))
+
+
+def _with_texts(value: Any) -> Any:
+    """Turns the bytes that are a text into that text, in which the filter can search."""
+    if isinstance(value, dict):
+        return {_with_texts(key): _with_texts(inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return [_with_texts(item) for item in value]
+    if isinstance(value, bytes):
+        with suppress(UnicodeDecodeError):
+            return value.decode()
+    return value
 
 
 def _size(size: int) -> PublicText:

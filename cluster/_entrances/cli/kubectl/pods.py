@@ -73,7 +73,7 @@ async def _kubelet(session: Session, pod: Object) -> str:
 )
 @click.option("--peer", default="", metavar="PATTERNS", help="With --journal: only messages to and from these hosts.")
 @click.option("--run", default="", metavar="DIR", help="With --journal: read this recorded run, and not a cluster.")
-@click.option("--bodies", is_flag=True, help="With --journal: print whole bodies. A simulated --run is replayed.")
+@click.option("--bodies", is_flag=True, help="With --journal: print whole bodies, also those of a simulated --run.")
 @namespace_options
 @cluster_option()
 def logs_command(pod: str | None, namespace: str, cluster: str, **flags: Any) -> int:

@@ -67,7 +67,7 @@ _SHARED_FIELDS = {**LINK_FIELDS, "correlation": CORRELATION, "containers": CONTA
 _APPLICATION_CHECKS = (
     *("availability", "latency", "failover", "drains-end", "one-running-pod-per-identity", "one-writer-per-volume"),
     *("daemonset-coverage", "pods-bounded", "replicas-over-clusters", "runs-once"),
-    *("steady-state", "faults-hit", "own", "invariant", "eventually"),
+    *("steady-state", "faults-hit", "own", "invariant", "eventually", "messages"),
 )
 """The checks that the tester of an application chooses from, the most used first."""
 
