@@ -60,6 +60,9 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(text, place=scenario.place, remedy=remedy)
     if world != "proc":
         _check_simulated(scenario)
+    if scenario.choices and (world != "sim" or joined is not None):
+        text = "choices count from the start of a simulated cluster of the run's own"
+        raise UsageError(text, place=scenario.place, remedy="run it with --world sim, and without --cluster")
     if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := queries(scenario)):
         remedy = "--world proc" if world != "proc" else "a cluster whose workers are neither packed nor simulated"
         raise UsageError(NO_COMMANDS, place=places[0], remedy=remedy)

@@ -47,6 +47,7 @@ from cluster._world.rpc import Rpc
 if TYPE_CHECKING:
     from cluster._experiments.execution.host_notes import HostNotes
     from cluster._experiments.execution.inspection.inspector import Inspector
+    from cluster._world.sim.chooser import Chooser
     from store.engines import Store
 
 OBSERVER = "observer"
@@ -91,6 +92,8 @@ class RunEnvironment:
     """The run's folder, if the cluster is the run's own and consists of processes."""
     tap: Callable[[Record, bytes], None] | None = None
     """Gets the record and the packed body of each simulated message."""
+    steer: Callable[[Chooser, RunLog], None] | None = None
+    """Gets the chooser of a simulated run before that begins, and may give it a policy."""
 
 
 SIM = RunEnvironment()

@@ -43,6 +43,7 @@ from cluster._world.journal import JOURNAL_SPOOLING, Record
 from cluster._world.sim import SimWorld
 
 if TYPE_CHECKING:
+    from cluster._experiments.execution.choices import RunChoices
     from cluster._experiments.execution.rule_watch import RuleWatch
 
 MARGIN = 120.0
@@ -104,6 +105,7 @@ class Runner:
             from cluster._experiments.execution import rule_watch  # a slow import that few runs need
 
             self._rules = rule_watch.RuleWatch(self.context, self._began)
+        self._choices: RunChoices | None = None
 
     async def run(self) -> None:
         """Run the scenario to its end. An unexpected error is raised again after healing; a StatusError or TimeoutError
@@ -135,6 +137,8 @@ class Runner:
     async def _until_healing(self) -> None:
         if self._rules is not None:
             await self._rules.start()
+        if self.scenario.choices or self.context.environment.steer is not None:
+            self._start_choices()
         await self._boot()
         await self._wait_steady()
         await self._warm_up()
@@ -143,6 +147,14 @@ class Runner:
         await self.workloads.start()
         self.log.start_phase("timeline")
         await self._run_timeline()
+
+    def _start_choices(self) -> None:
+        from cluster._experiments.execution.choices import RunChoices  # a slow import that few runs need
+
+        assert isinstance(self.world, SimWorld)
+        self._choices = RunChoices(self.world, self.scenario, self.log)
+        if (steer := self.context.environment.steer) is not None:
+            steer(self._choices.chooser, self.log)
 
     def _unless_broken(self, *, is_healing: bool = False) -> AbstractAsyncContextManager[None]:
         return nullcontext() if self._rules is None else self._rules.unless_broken(is_healing=is_healing)
@@ -238,6 +250,8 @@ class Runner:
     async def _heal(self) -> None:
         """Undo all faults, whatever happened before. Then check the steady state again, if the run had no problem."""
         self.log.start_phase("healing")
+        if self._choices is not None:
+            self._choices.heal()
         await self._timeline.undo_all()
         await cluster_setup.restore_cluster(self.context)
         if not self.scenario.awaits_recovery:
@@ -309,6 +323,8 @@ class Runner:
     async def _end(self) -> None:
         """Stop the workloads, undo what is still in force, keep the containers' logs, and delete the run's data from a
         cluster that stays up."""
+        if self._choices is not None:
+            self._choices.abandon()
         await self.workloads.stop()
         await self._pod_clients.stop()
         if self._rules is not None:

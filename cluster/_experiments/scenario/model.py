@@ -11,6 +11,7 @@ from typing import Any, Literal
 
 from cluster._base.added_hosts import AddedHosts
 from cluster._base.config import Member
+from cluster._world.choices import Choice
 
 WorldName = Literal["sim", "proc"]
 WORLDS: tuple[WorldName, ...] = ("sim", "proc")
@@ -398,6 +399,9 @@ class Scenario:
     shared_entries: int = 0
     """The number of first entries of the timeline that other scenarios have too, with the same workloads. The run has
     a checkpoint after them (execution/branching.py). No file states it."""
+    choices: tuple[Choice, ...] = ()
+    """What the simulator does otherwise than the seed would have."""
+    choice_places: tuple[str, ...] = field(default=(), compare=False)
 
     @property
     def waits_for_checks(self) -> bool:

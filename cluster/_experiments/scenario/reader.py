@@ -33,6 +33,7 @@ from cluster._experiments.scenario import (
     variants,
     yaml_source,
 )
+from cluster._experiments.scenario import choices as choices_section
 from cluster._experiments.scenario import nemesis as nemesis_section
 from cluster._experiments.scenario.actions import FieldSpec
 from cluster._experiments.scenario.federation_checks import selector_problems
@@ -119,6 +120,8 @@ def _read_part(part: YamlPart, reading: ParseContext, addons: tuple[str, ...]) -
     if (shape := scenario.shape).only == "cluster":
         more = [name for name in addons if name not in shape.addons and (name != "dns" or shape.dns is not False)]
         scenario = replace(scenario, shape=replace(shape, addons=(*shape.addons, *more)))
+    if "choices" in given:
+        scenario = _with_choices(scenario, given["choices"], reading)
     if "disabled" in given:
         scenario = replace(scenario, disabled=variants.read_mechanisms("disabled", given["disabled"], reading))
     if "tests" in given:
@@ -128,6 +131,15 @@ def _read_part(part: YamlPart, reading: ParseContext, addons: tuple[str, ...]) -
     semantics.validate_scenario(scenario, part, reading)
     reading.problems.raise_if_any()
     return scenario
+
+
+def _with_choices(scenario: Scenario, part: YamlPart, reading: ParseContext) -> Scenario:
+    if scenario.nemesis is not None:
+        reading.problems.add(part, "choices fit one run, and `nemesis` draws another for each seed", "leave out one")
+    if "sim" not in scenario.worlds:
+        reading.problems.add(part, "only the simulator makes choices", "worlds: [sim]")
+    places = choices_section.read(part, scenario.shape, reading)
+    return replace(scenario, choices=tuple(places), choice_places=tuple(places.values()))
 
 
 def entry(text: str, shape: ClusterShape, place: str = "entry") -> Scenario:

@@ -38,6 +38,7 @@ TOP: Mapping[str, FieldSpec] = {
     "warmUp": FieldSpec("steps", "waits and changes of objects after the steady state, before the clients start", ()),
     "timeline": FieldSpec("steps", "actions, in order", ()),
     "nemesis": FieldSpec("nemesis", "faults that each seed draws anew, beside the timeline: `all`, or a mapping"),
+    "choices": FieldSpec("choices", "what the simulator does otherwise than the seed would, as a hunt writes it", ()),
     "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
     "settle": FieldSpec(
         "duration",
@@ -212,6 +213,11 @@ NEMESIS: Mapping[str, FieldSpec] = {
     "federation": FieldSpec("flag", "the cluster is a hub, and each seed draws two or three members", False),
     "addChecks": FieldSpec("flag", "add the checks that fit the plan; default: only if the file has no checks"),
     "hosts": FieldSpec("words", "kinds of added hosts that get the faults; default: all that `cluster.add` has", ()),
+    "trust": FieldSpec(
+        "words",
+        "what added hosts rely on: `clocks` are right, and `timeouts` end only if a peer is down; default: `clocks`",
+        choices=("clocks", "timeouts"),
+    ),
     **FAULT_MODEL,
 }
 

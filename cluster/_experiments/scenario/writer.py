@@ -49,7 +49,10 @@ STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets", "mayMiss": "may_m
 
 def dump(scenario: Scenario) -> str:
     """YAML, in the order of the reference page."""
-    return yaml.dump(scenario_to_dict(scenario), Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=110)
+    data = scenario_to_dict(scenario)
+    if scenario.choices:
+        data["choices"] = list(map(_OneLine, data["choices"]))
+    return yaml.dump(data, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=110)
 
 
 class _Dumper(yaml.SafeDumper):
@@ -61,7 +64,16 @@ def _text(dumper: yaml.SafeDumper, value: str) -> yaml.Node:
     return dumper.represent_scalar("tag:yaml.org,2002:str", value, style="|" if "\n" in value else None)
 
 
+class _OneLine(dict[str, str]):
+    """A mapping that is written between braces."""
+
+
+def _one_line(dumper: yaml.SafeDumper, value: _OneLine) -> yaml.Node:
+    return dumper.represent_mapping("tag:yaml.org,2002:map", value.items(), flow_style=True)
+
+
 _Dumper.add_representer(str, _text)
+_Dumper.add_representer(_OneLine, _one_line)
 
 
 def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
@@ -89,6 +101,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["warmUp"] = [step_to_dict(s) for s in scenario.warm_up]
     if scenario.timeline:
         result["timeline"] = [step_to_dict(s) for s in scenario.timeline]
+    if scenario.choices:
+        result["choices"] = [choice.to_data() for choice in scenario.choices]
     result["duration"] = format_duration(scenario.seconds)
     if not scenario.waits_for_checks:
         result["settle"] = format_duration(scenario.settle)

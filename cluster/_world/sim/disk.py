@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import zlib
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from io import BytesIO
 from random import Random
@@ -131,6 +131,10 @@ def _after(seconds: float) -> Awaitable[None]:
     return future
 
 
+def _nothing() -> None:
+    return None
+
+
 def _wake(future: asyncio.Future[None]) -> None:
     if not future.cancelled():
         future.set_result(None)
@@ -144,6 +148,8 @@ class SimDisk:
         self.state = state
         self._rules = rules
         self._failed: dict[str, str] = {}
+        self.before_sync: Callable[[], None] = _nothing
+        """It is called when a sync or a replacement begins, and may end the host."""
 
     def read(self, name: str) -> bytes:
         self._check(name, reading=True)
@@ -170,15 +176,18 @@ class SimDisk:
 
     def try_sync(self, name: str) -> bool:
         self._check(name)
-        file = self._file(name)
+        self._file(name)
         if self._rules is not None and self._rules.any():
             return False
         if self.state.immediate and self.state.rng.random() < self.state.immediate:
+            self.before_sync()
+            file = self._file(name)
             file.durable = len(file.data)
             return True
         return False
 
     async def sync(self, name: str) -> None:
+        self.before_sync()
         self._check(name)
         file = self._file(name)
         size = file.start() + len(file.data)
@@ -212,6 +221,7 @@ class SimDisk:
         self._failed.pop(new, None)
 
     async def replace(self, name: str, data: bytes) -> None:
+        self.before_sync()
         self._check(name)
         effect = self._effect_on_sync(name)
         await asyncio.sleep(2 * self.state.latency() + effect.seconds)

@@ -5,13 +5,13 @@ Bodies are packed when they are sent and unpacked when they arrive, so hosts sha
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextvars import Context
 from dataclasses import dataclass, field
-from functools import lru_cache
+from functools import lru_cache, partial
 from heapq import heappush
 from random import Random
-from typing import Any, Final
+from typing import Any, Final, Protocol
 
 from cluster._base.spool import Spool
 from cluster._world.api_faults import ApiFaultInjector
@@ -72,6 +72,18 @@ class Machine:
 
 InFlightMessage = tuple[Any, ...]
 """Wire, receiving host, kind, sender's boot, id, correlation id, timeout, Lamport time, packed body."""
+
+
+class Choosing(Protocol):
+    """What the network needs of `chooser.Chooser`."""
+
+    def intercept(self, message: InFlightMessage) -> bool: ...
+
+    def before_sync(self, host: str) -> None: ...
+
+    def noted(self, record: Record) -> None: ...
+
+    def held(self) -> Iterable[InFlightMessage]: ...
 
 
 class Boot(Owner):
@@ -168,6 +180,7 @@ class SimNetwork:
         """It gets each note of a host, in the turn of that host."""
         self.note_watchers: list[Callable[[Record], None]] = []
         """They get each note after `on_note`, and may end the run or the host."""
+        self.chooser: Choosing | None = None
         self.unpack_shared: Callable[[bytes], Any] = lru_cache(_SHARED_VALUES)(unpack)
         loop.carry = self._arrive
 
@@ -208,6 +221,12 @@ class SimNetwork:
                 self.on_note(noted)
             for watcher in self.note_watchers:
                 watcher(noted)
+            if self.chooser is not None and not boot.dead:
+                self.chooser.noted(noted)
+
+    def before_sync(self, host: Address, boot: Boot) -> None:
+        if self.chooser is not None and not boot.dead:
+            self.chooser.before_sync(host)
 
     # ── messages ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -227,8 +246,8 @@ class SimNetwork:
         now = self.loop.now
         name, boot, lamport = sender
         sending = self.hosts[name].boot
-        assert sending is not None
-        verdict = self.rules.verdict(wire.link, message[2], size, now, self.rng, sending.hindrances)
+        hindrances = None if sending is None else sending.hindrances  # a choice may have held it beyond a crash
+        verdict = self.rules.verdict(wire.link, message[2], size, now, self.rng, hindrances)
         if not verdict.deliveries:
             self.record((now, lamport, name, boot, DROP, message[2], wire.link.dst, message[4], verdict.rule))
         for delay in verdict.deliveries:
@@ -239,6 +258,14 @@ class SimNetwork:
                 self._enter_wire(wire, message, travel)
         return verdict.kill
 
+    def transmit(self, message: InFlightMessage) -> None:
+        """Sends a message on its way, under the faults in force."""
+        wire: Wire = message[0]
+        if not self.rules.rules or wire.src not in self.hosts or not self.rules.on(wire.link):
+            self._enter_wire(wire, message, self.travel(wire))
+        elif killer := self.send_with_faults(wire, message, len(message[8]), (wire.src, message[3], message[7])):
+            self.kill(self.hosts[wire.src], killer)
+
     def _enter_wire(self, wire: Wire, message: InFlightMessage, travel: float) -> None:
         """Lets a message travel behind those that are on the wire already, so that only a fault changes their order."""
         wire.last = max(self.loop.now + travel, wire.last)
@@ -246,6 +273,8 @@ class SimNetwork:
 
     def in_flight(self) -> Mapping[Address, int]:
         waiting = [message for host in self.hosts.values() for message in host.waiting]
+        if self.chooser is not None:
+            waiting.extend(self.chooser.held())
         return bytes_by_sender(self.loop.heap, waiting, self._enter_wire)
 
     def travel(self, wire: Wire) -> float:
@@ -366,10 +395,10 @@ class SimBus:
             network.record((now, lamport, name, number, DROP, kind, dst, id, why))
             return id
         message = (wire, wire.host, kind, number, id, corr, timeout, lamport, data)
+        if network.chooser is not None and network.chooser.intercept(message):
+            return id
         if network.rules.rules and network.rules.on(wire.link):
-            killer = network.send_with_faults(wire, message, len(data), (name, number, lamport))
-            if killer:
-                network.kill(host, killer)
+            network.transmit(message)
             return id
         if wire.length:
             if network.schedule is None:  # the code of `travel`, because nearly every message takes this path
@@ -484,6 +513,7 @@ def make_host(
     boot.disk = SimDisk(
         host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng, boot.hindrances, network.disabled)
     )
+    boot.disk.before_sync = partial(network.before_sync, host.name, boot)
     return Host(
         name=host.name,
         machine=host.machine.name,

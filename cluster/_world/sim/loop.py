@@ -100,8 +100,25 @@ def _close(tasks: list[SimTask]) -> None:
 
 def set_rate(loop: SimLoop, owner: Owner, rate: float) -> None:
     """The owner's clock goes on from where it is, `rate` times as fast, and so do its timers."""
+    _set_clock(loop, owner, rate, owner.offset + loop.now * (owner.rate - rate))
+
+
+def advance_clock(loop: SimLoop, owner: Owner, seconds: float) -> None:
+    """Lets the owner's clock jump ahead. The timers that it passes are due at once."""
+    loop.drifting = True
+    _set_clock(loop, owner, owner.rate, owner.offset + seconds)
+
+
+def next_timer(loop: SimLoop, owner: Owner) -> float:
+    """Returns the seconds on the owner's clock until its next timer, or 0 if it has none."""
+    own = [item for _, _, item in loop.heap if type(item) is SimHandle and item.owner is owner]
+    left = [(handle.due - loop.now) * owner.rate for handle in own if not handle.is_cancelled]
+    return float(min(left, default=0.0))
+
+
+def _set_clock(loop: SimLoop, owner: Owner, rate: float, offset: float) -> None:
     old_rate, old_offset = owner.rate, owner.offset
-    owner.rate, owner.offset = rate, old_offset + loop.now * (old_rate - rate)
+    owner.rate, owner.offset = rate, offset
     for at, (when, tie, handle) in enumerate(loop.heap):
         if type(handle) is SimHandle and handle.owner is owner:
             when = max(loop.now, _true_time(owner, old_offset + when * old_rate))

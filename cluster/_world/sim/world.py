@@ -33,7 +33,7 @@ from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.ruleset import Count
 from cluster._world.sim.disk import DiskState
 from cluster._world.sim.host import Boot, Machine, SimHost, SimNetwork, make_host
-from cluster._world.sim.loop import SimLoop, set_rate
+from cluster._world.sim.loop import SimLoop, advance_clock, next_timer, set_rate
 from cluster._world.sim.mark_log import MarkLog
 from cluster._world.sim.owner import OWNER
 from cluster._world.sim.routine import RoutineTimers, SkippedRoutine
@@ -352,9 +352,7 @@ class SimWorld:
         )
 
     async def _crash(self, name: Address, unsynced: str) -> None:
-        host = self._host(name)
-        if host.boot is not None:
-            self._kill(host, "crash", unsynced=unsynced)
+        self.crash_now(name, unsynced)
 
     async def _restart(self, name: Address, wipe: bool) -> None:
         await self._crash(name, "kept")
@@ -369,13 +367,12 @@ class SimWorld:
             del files[file]
 
     async def _pause(self, name: Address) -> None:
-        host = self._host(name)
-        if host.boot is not None and host.boot.parked is None:
-            self.network.note(host, host.boot, "pause", {})
-            host.boot.parked = []
-            self._update_routine()
+        self.pause_now(name)
 
     async def _resume(self, name: Address) -> None:
+        self._resume_now(name)
+
+    def _resume_now(self, name: Address) -> None:
         host = self._host(name)
         if host.boot is not None and host.boot.parked is not None:
             self.loop.release(host.boot)
@@ -421,6 +418,48 @@ class SimWorld:
         removed = [rule for id in ids for rule in self.network.rules.heal(id)]
         self._rules_ended("heal", removed)
         return [rule.id for rule in removed]
+
+    # ── what a choice does, even in the middle of a host's turn ──────────────────────────────────────────────
+
+    def crash_now(self, name: Address, unsynced: str) -> bool:
+        """Returns whether the host was up."""
+        host = self._host(name)
+        if host.boot is None:
+            return False
+        self._kill(host, "crash", unsynced=unsynced)
+        return True
+
+    def pause_now(self, name: Address) -> bool:
+        """Returns whether the host was running. If this is its turn, it goes on until it next waits."""
+        host = self._host(name)
+        if host.boot is None or host.boot.parked is not None:
+            return False
+        self.network.note(host, host.boot, "pause", {})
+        host.boot.parked = []
+        self._update_routine()
+        return True
+
+    def bring_back(self, name: Address) -> None:
+        """Starts or resumes a host, as far as the faults in force allow that."""
+        wanted = self.held.record.wanted(name)
+        if name not in self._components or wanted == "down":
+            return
+        if not self.running(name):
+            self._boot(name)
+        if wanted == "paused":
+            self.pause_now(name)
+        else:
+            self._resume_now(name)
+
+    def advance_clocks(self, name: Address, seconds: float) -> bool:
+        """Lets a host's clocks jump ahead, with 0 seconds to its next timer. Returns whether they have moved."""
+        host = self._host(name)
+        if host.boot is None:
+            return False
+        seconds = seconds or next_timer(self.loop, host.boot)
+        advance_clock(self.loop, host.boot, seconds)
+        host.machine.offset += seconds
+        return seconds > 0
 
     # ── hosts of the scenario itself ─────────────────────────────────────────────────────────────────────────
 

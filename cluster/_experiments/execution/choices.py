@@ -1,0 +1,145 @@
+"""Makes a scenario's choices during its run, and records each as a fault, so that checks, reports and `why` know it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.execution.evidence import proof_of
+from cluster._experiments.execution.run_log import RunLog
+from cluster._experiments.history.effects import Direction
+from cluster._experiments.history.run import InjectedFault, LinkCount
+from cluster._experiments.scenario.model import Scenario
+from cluster._world import choices
+from cluster._world.choices import Choice, Moment
+from cluster._world.sim import SimWorld
+from cluster._world.sim.chooser import Chooser, Made
+
+_STRUCK = {choices.KILL: "ended", choices.PAUSE: "stopped", choices.TIMEOUT: "had its clocks moved"}
+_COUNTED = {
+    choices.SYNC: ("began", "sync"),
+    choices.START: ("had", "start"),
+    choices.DECISION: ("made", "decision"),
+    choices.CHANGE: ("showed", "change"),
+    choices.MESSAGE: ("sent", "message"),
+}
+
+
+class RunChoices:
+    """Joins a `Chooser` to the log of a run."""
+
+    def __init__(self, world: SimWorld, scenario: Scenario, log: RunLog) -> None:
+        self.chooser = Chooser(world, scenario.choices)
+        self._listed = dict(zip(scenario.choices, scenario.choice_places, strict=False))
+        self._scenario, self._log = scenario, log
+        self._numbers: dict[Made, int] = {}
+        self.chooser.on_begin, self.chooser.on_end = self._add_fault, self._end_fault
+
+    def heal(self) -> None:
+        """Ends the choices. A run that has had its whole time is unknown if one of them did not fit."""
+        self.chooser.stop()
+        self.chooser.end_all()
+        misfit = None if self._log.problem else next(self._misfits(), None)
+        if misfit is not None:
+            choice, why = misfit
+            number, count = self._scenario.choices.index(choice) + 1, len(self._scenario.choices)
+            text = f"the choices stopped fitting at number {number} of {count}: {why}; hunt again, or mend the list"
+            self._log.add_timeline_event(text, self._listed.get(choice, ""), "unknown")
+
+    def abandon(self) -> None:
+        """Records what the choices have hit that are still in force when a run ends early."""
+        self.chooser.stop()
+        for made in self.chooser.in_force:
+            self._record_hits(made)
+
+    def _misfits(self) -> Iterator[tuple[Choice, str]]:
+        made = {each.choice: each for each in self.chooser.made}
+        for choice in self._scenario.choices:
+            if choice not in made:
+                yield choice, f"`{choice.at}` never came, because {self._why_not(choice.at)} before the healing"
+            elif not made[choice].hits:
+                yield choice, f"`{choice}` {_in_vain(choice)}"
+
+    def _why_not(self, moment: Moment) -> str:
+        if moment.event == choices.TIME:
+            return f"only {self._log.now():g} s passed"
+        if moment.host not in self.chooser.world.network.hosts:
+            return f"there was no host {moment.host}"
+        verb, noun = _COUNTED[moment.event]
+        words = [moment.host, verb, counted(self.chooser.counts.get(moment[:4], 0), noun)]
+        if moment.name:
+            words.append(f"of `{moment.name}`" if moment.event == choices.CHANGE else f"`{moment.name}`")
+        if moment.to:
+            words.append(f"to {moment.to}")
+        return " ".join(words)
+
+    def _add_fault(self, made: Made) -> None:
+        choice = made.choice
+        directions = self._directions(choice)
+        fault = InjectedFault(
+            id="",  # the log numbers them
+            action="clockJump" if choice.action == choices.TIMEOUT else choice.action,
+            name=str(choice),
+            place=self._listed.get(choice, self._scenario.place),
+            since=self._log.now(),
+            until=None,
+            targets=self._targets(choice),
+            args=_arguments(choice),
+            rules=(made.id,),
+            directions=directions,
+            may_miss=True,  # `heal` says more exactly what did not fit
+        )
+        self._numbers[made] = self._log.add_fault(fault)
+
+    def _end_fault(self, made: Made) -> None:
+        self._record_hits(made)
+        self._log.end_fault(self._numbers[made])
+
+    def _record_hits(self, made: Made) -> None:
+        choice, number = made.choice, self._numbers[made]
+        struck = _STRUCK.get(choice.action, "")
+        links = tuple(LinkCount(src, dst or struck, count, 0) for (src, dst), count in made.hits.items())
+        if not links:
+            effect = f"it {_in_vain(choice)}"
+        elif struck:
+            effect = ", ".join(f"{link.src} {struck}" for link in links)
+        else:
+            effect = f"it hit {counted(made.hits.total(), 'message')}"
+        self._log.update_fault(number, name=str(choice), links=links, proof=proof_of(links), effect=effect)
+
+    def _targets(self, choice: Choice) -> tuple[str, ...]:
+        if choice.is_of_one_message:
+            return choice.at.host, choice.at.to
+        if choice.messages is None:
+            return choice.hosts
+        named = (*choice.messages.senders, *choice.messages.receivers)
+        return tuple(dict.fromkeys(named or self.chooser.world.hosts()))
+
+    def _directions(self, choice: Choice) -> tuple[Direction, ...]:
+        everyone = tuple(self.chooser.world.hosts())
+        if choice.is_of_one_message:
+            return (((choice.at.host,), (choice.at.to,)),)
+        if choice.messages is not None:
+            return ((choice.messages.senders or everyone, choice.messages.receivers or everyone),)
+        if choice.action != choices.ISOLATE:
+            return ()
+        others = tuple(name for name in everyone if name not in choice.hosts)
+        return (choice.hosts, others), (others, choice.hosts)
+
+
+def _arguments(choice: Choice) -> dict[str, Any]:
+    """Returns the fields that the action of the same name in a timeline would have, and the moment."""
+    arguments: dict[str, Any] = {"moment": str(choice.at)}
+    kind = choice.at.name if choice.is_of_one_message else choice.messages and choice.messages.kind
+    if kind:
+        arguments["kinds"] = [kind]
+    if choice.action == choices.KILL:
+        arguments["disk"] = choice.disk
+    return arguments
+
+
+def _in_vain(choice: Choice) -> str:
+    if choice.action == choices.TIMEOUT:
+        return "met no running host with a timer"
+    return "met no running host" if choice.action in _STRUCK else "met no message"

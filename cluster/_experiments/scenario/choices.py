@@ -1,0 +1,117 @@
+"""Reads a scenario's `choices` (cluster/_world/choices.py)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cluster._base import units
+from cluster._base.added_hosts import placed
+from cluster._base.errors import UsageError
+from cluster._experiments.scenario.actions import LONGEST
+from cluster._experiments.scenario.added import kind_in, machines_of
+from cluster._experiments.scenario.model import ClusterShape
+from cluster._experiments.scenario.parse_context import ParseContext
+from cluster._experiments.scenario.yaml_source import YamlPart, suggest
+from cluster._world import choices
+from cluster._world.choices import Choice, Messages, Moment
+
+MOST_CHOICES = 1000
+_ACTIONS = (*choices.OF_MESSAGES, *choices.OF_HOSTS)
+_EXAMPLE = "such as {kill: server-1, at: sync 3 of server-1, for: 50ms}"
+
+
+def read(part: YamlPart, shape: ClusterShape, reading: ParseContext) -> dict[Choice, str]:
+    """Returns the choices in their order, each with its place, and notes their problems."""
+    if not part.is_list:
+        reading.problems.add(
+            part, f"{part.describe_type()} where a list is meant", f"each entry is a mapping, {_EXAMPLE}"
+        )
+        return {}
+    if len(part.items()) > MOST_CHOICES:
+        reading.problems.add(part, f"{len(part.items()):,} choices are too many", f"at most {MOST_CHOICES:,}")
+        return {}
+    found: dict[Choice, str] = {}
+    for item in part.items():
+        try:
+            choice = _choice(item)
+            _check_hosts(choice, shape)
+        except UsageError as error:
+            reading.problems.add_error(item, error)
+            continue
+        if choice in found:
+            reading.problems.add(item, f"this choice stands at {found[choice]} already", "leave it out")
+        found.setdefault(choice, item.place)
+    return found
+
+
+def _choice(item: YamlPart) -> Choice:
+    """Raises UsageError without a place."""
+    if not item.is_mapping:
+        raise UsageError(f"{item.describe_type()} where a mapping is meant", remedy=_EXAMPLE)
+    given = {name: _text(name, part) for name, part in item.fields().items()}
+    actions = [name for name in given if name in _ACTIONS]
+    if len(actions) != 1:
+        raise UsageError("a choice needs exactly one action", remedy=f"one of {', '.join(_ACTIONS)}")
+    action = actions[0]
+    subject = given.pop(action)
+    if action in choices.OF_HOSTS:
+        hosts = tuple(dict.fromkeys(subject.replace(",", " ").split()))
+        choice = Choice(action, _moment(action, given), hosts=hosts)
+    elif isinstance(messages := choices.parse_messages(subject), Messages):
+        choice = Choice(action, _moment(action, given), messages=messages)
+    elif "at" in given:
+        raise UsageError("a single message is its own moment", remedy="leave out `at`")
+    else:
+        choice = Choice(action, messages)
+    return _with_options(choice, {name: text for name, text in given.items() if name != "at"})
+
+
+def _text(name: str, part: YamlPart) -> str:
+    texts = [each.text for each in part.items()] if part.is_list else [part.text]
+    if not texts or not all(text and text.strip(", ") for text in texts):
+        raise UsageError(f"`{name}` has {part.describe_type()} where a text is meant", remedy=_EXAMPLE)
+    return ", ".join(map(str, texts))
+
+
+def _moment(action: str, given: Mapping[str, str]) -> Moment:
+    if "at" not in given:
+        raise UsageError(
+            f"this {action} has no moment", remedy="add one, such as `at: sync 3 of server-1` or `at: 1.5s`"
+        )
+    return choices.parse_moment(given["at"])
+
+
+def _with_options(choice: Choice, given: Mapping[str, str]) -> Choice:
+    offered = _options_of(choice)
+    for name in given:
+        if name not in offered:
+            remedy = suggest(name, offered) if offered else "leave it out"
+            raise UsageError(f"this {choice.action} has no field {name!r}", remedy=remedy)
+    disk = given.get("disk", choice.disk)
+    if disk not in choices.UNSYNCED_AFTER:
+        raise UsageError(f"{disk!r} is not possible as `disk`", remedy=suggest(disk, choices.UNSYNCED_AFTER))
+    length = given.get("for", given.get("by"))
+    if length is None:
+        return choice._replace(disk=disk, seconds=0.0 if choice.action == choices.TIMEOUT else choice.seconds)
+    seconds = units.parse_duration(length)
+    if seconds > LONGEST:
+        raise UsageError(f"{length} is over the limit", remedy=f"at most {units.format_duration(LONGEST)}")
+    return choice._replace(disk=disk, seconds=seconds)
+
+
+def _options_of(choice: Choice) -> tuple[str, ...]:
+    if choice.action == choices.TIMEOUT:
+        return ("by",)
+    if choice.action == choices.KILL:
+        return ("for", "disk")
+    return () if choice.action == choices.LOSS and choice.is_of_one_message else ("for",)
+
+
+def _check_hosts(choice: Choice, shape: ClusterShape) -> None:
+    """Refuses a wrong name of an added host. Other hosts may come and go, so only the run can tell of those."""
+    added = placed(shape.add, *machines_of(shape))
+    for name in choice.named_hosts():
+        kind = kind_in(name, shape)
+        must_be_added = shape.add[kind].at != "workers" if kind else shape.only == "hosts" and "-client-" not in name
+        if must_be_added and name not in added:
+            raise UsageError(f"there is no host {name!r}", remedy=suggest(name, added))

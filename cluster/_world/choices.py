@@ -1,0 +1,151 @@
+"""Choices: the things that a simulated run does otherwise than chance would have, as values and as text.
+
+A run is a scenario, a seed and a list of choices. Each choice is made at a *moment*, which has a name that does not
+depend on the clock: the second message `vote` from server-0 to server-1 keeps its name if all before it takes longer.
+Moments are counted from the start of the run, across the boots of a host.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from typing import NamedTuple
+
+from cluster._base.errors import UsageError
+from cluster._base.units import format_duration, parse_duration
+
+MESSAGE, SYNC, DECISION, CHANGE, START, TIME = "message", "sync", "decision", "change", "start", "time"
+"""The events that are moments."""
+LOSS, DELAY, REORDER, DUPLICATE = "loss", "delay", "reorder", "duplicate"
+ISOLATE, KILL, PAUSE, TIMEOUT = "isolate", "kill", "pause", "timeout"
+OF_MESSAGES = (LOSS, DELAY, REORDER, DUPLICATE)
+OF_HOSTS = (ISOLATE, KILL, PAUSE, TIMEOUT)
+UNSYNCED_AFTER = {"keep": "kept", "synced": "lost", "torn": "any"}
+"""Maps the `disk` of a kill to what becomes of the writes that were not synced."""
+UNTIL_HEALING = math.inf
+
+_WORD, _HOST, _NUMBER = r"[\w.:-]+", r"[\w.-]+", r"[1-9]\d{0,8}"
+_HOSTS = rf"{_HOST}(?:, ?{_HOST})*"
+_MESSAGE = re.compile(rf"({_WORD}) ({_NUMBER}) from ({_HOST}) to ({_HOST})", re.ASCII)
+_OF_HOST = re.compile(rf"(?:({SYNC}|{START})|({DECISION}|{CHANGE}) (\S+)) ({_NUMBER}) of ({_HOST})", re.ASCII)
+_MESSAGES = re.compile(rf"(?:({_WORD}) )?messages(?: from ({_HOSTS}))?(?: to ({_HOSTS}))?", re.ASCII)
+_ONE_MESSAGE = "vote 2 from server-0 to server-1"
+
+
+class Moment(NamedTuple):
+    """The `number`th event of its kind on a `host`, from 1.
+
+    `name` is the kind of a message, the rule of a decision or the name of a shown value, and `to` is the receiver of a
+    message. A moment of TIME has only its `seconds` since the start of the run."""
+
+    event: str
+    host: str = ""
+    name: str = ""
+    to: str = ""
+    number: int = 0
+    seconds: float = 0.0
+
+    def __str__(self) -> str:
+        if self.event == TIME:
+            return format_duration(self.seconds)
+        if self.event == MESSAGE:
+            return f"{self.name} {self.number} from {self.host} to {self.to}"
+        what = f"{self.event} {self.name}" if self.name else self.event
+        return f"{what} {self.number} of {self.host}"
+
+
+class Messages(NamedTuple):
+    """Selects messages between different hosts. A field that is empty selects all."""
+
+    kind: str = ""
+    senders: tuple[str, ...] = ()
+    receivers: tuple[str, ...] = ()
+
+    def include(self, kind: str, sender: str, receiver: str) -> bool:
+        if self.kind and kind != self.kind:
+            return False
+        if self.senders and sender not in self.senders:
+            return False
+        return not self.receivers or receiver in self.receivers
+
+    def __str__(self) -> str:
+        words = [self.kind, "messages"] if self.kind else ["messages"]
+        if self.senders:
+            words += ["from", ", ".join(self.senders)]
+        if self.receivers:
+            words += ["to", ", ".join(self.receivers)]
+        return " ".join(words)
+
+
+class Choice(NamedTuple):
+    """Does the `action` at a moment, and undoes it after so many `seconds`.
+
+    An action of messages applies to the selected `messages` that are sent meanwhile, or without a selection to the one
+    message that is the moment. Any other action applies to the `hosts`. For TIMEOUT, `seconds` is the jump of the
+    clocks, and 0 lets them jump to the host's next timer."""
+
+    action: str
+    at: Moment
+    seconds: float = UNTIL_HEALING
+    hosts: tuple[str, ...] = ()
+    messages: Messages | None = None
+    disk: str = "keep"
+
+    @property
+    def is_of_one_message(self) -> bool:
+        return self.action in OF_MESSAGES and self.messages is None
+
+    def named_hosts(self) -> list[str]:
+        selection = self.messages or Messages()
+        names = (self.at.host, self.at.to, *self.hosts, *selection.senders, *selection.receivers)
+        return [name for name in dict.fromkeys(names) if name]
+
+    def to_data(self) -> dict[str, str]:
+        """Returns the entry of a scenario's `choices`."""
+        if self.is_of_one_message:
+            data = {self.action: str(self.at)}
+        else:
+            data = {self.action: str(self.messages or ", ".join(self.hosts)), "at": str(self.at)}
+        if self.action == TIMEOUT:
+            return data | ({"by": format_duration(self.seconds)} if self.seconds else {})
+        if self.seconds != UNTIL_HEALING and not (self.action == LOSS and self.is_of_one_message):
+            data["for"] = format_duration(self.seconds)
+        if self.disk != "keep":
+            data["disk"] = self.disk
+        return data
+
+    def __str__(self) -> str:
+        return ", ".join(f"{name}: {value}" for name, value in self.to_data().items())
+
+
+def parse_moment(text: str) -> Moment:
+    """Raises UsageError without a place."""
+    text = " ".join(text.split())
+    if message := _MESSAGE.fullmatch(text):
+        kind, number, sender, receiver = message.groups()
+        return Moment(MESSAGE, sender, kind, receiver, int(number))
+    if of_host := _OF_HOST.fullmatch(text):
+        bare, named, name, number, host = of_host.groups()
+        return Moment(bare or named, host, name or "", number=int(number))
+    if text[:1].isdecimal():
+        return Moment(TIME, seconds=parse_duration(text))
+    others = "`sync 3 of server-1`, `decision lead 1 of server-0`, `change role 2 of server-0`, `start 2 of server-0`"
+    raise UsageError(f"{text!r} is no moment", remedy=f"such as `{_ONE_MESSAGE}`, {others} or `1.5s`")
+
+
+def parse_messages(text: str) -> Moment | Messages:
+    """Returns one message or a selection. Raises UsageError without a place."""
+    text = " ".join(text.split())
+    if _MESSAGE.fullmatch(text):
+        return parse_moment(text)
+    if selection := _MESSAGES.fullmatch(text):
+        kind, senders, receivers = selection.groups("")
+        return Messages(kind, _names(senders), _names(receivers))
+    remedy = (
+        f"name one as in `{_ONE_MESSAGE}`, or several as in `vote messages from server-0` or `messages to server-1`"
+    )
+    raise UsageError(f"{text!r} names no messages", remedy=remedy)
+
+
+def _names(text: str) -> tuple[str, ...]:
+    return tuple(text.replace(",", " ").split())

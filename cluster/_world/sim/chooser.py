@@ -1,0 +1,276 @@
+"""Counts the moments of a simulated run, and makes its choices (cluster/_world/choices.py).
+
+The chooser draws no random number, so a run is the same as without it until the first choice changes something. A
+policy may add choices while the run goes on. What `made` lists in the end repeats that run without the policy.
+
+A choice of messages looks at each message when it is sent, so it can fall between two messages of one broadcast. Say
+that server-0 sends `append` to server-1 and then to server-2, and is isolated at the second of these. The first still
+arrives, and the second is lost. A kill at that moment comes after the sending, so both arrive.
+
+The scenario's own clients stand beside the hosts that they call, so no choice touches their messages.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextvars import copy_context
+from dataclasses import dataclass, field
+from typing import Any
+
+from cluster._world.choices import (
+    CHANGE,
+    DECISION,
+    DELAY,
+    DUPLICATE,
+    ISOLATE,
+    KILL,
+    LOSS,
+    MESSAGE,
+    OF_MESSAGES,
+    PAUSE,
+    REORDER,
+    START,
+    SYNC,
+    TIME,
+    TIMEOUT,
+    UNSYNCED_AFTER,
+    UNTIL_HEALING,
+    Choice,
+    Moment,
+)
+from cluster._world.decisions import own_words, values
+from cluster._world.journal import DROP, Record
+from cluster._world.shown_states import UP, ShownStates
+from cluster._world.sim.host import InFlightMessage, Wire
+from cluster._world.sim.world import SimWorld
+
+_AFTER_TIES = 1e-7
+"""A choice ends so much later than its length says. Its order among the hosts' timers then does not depend on when its
+own timer was set, which differs between a policy's run and its repetition."""
+
+Policy = Callable[[Moment, Any], Iterable[Choice]]
+"""Gets each moment with its detail, and returns the choices to make there. The detail is the packed body of a message,
+the facts of a decision, or the new value of a change."""
+
+
+@dataclass(slots=True, eq=False)
+class Made:
+    """A choice that has been made. `hits` counts what it has changed, by link or by host."""
+
+    choice: Choice
+    id: str
+    since: float
+    until: float | None = None
+    hits: Counter[tuple[str, str]] = field(default_factory=Counter)
+    held: list[InFlightMessage] = field(default_factory=list)
+    timer: Any = None
+
+    def meets(self, moment: Moment) -> bool:
+        """Returns whether the choice applies to the message that is this moment."""
+        choice = self.choice
+        if choice.is_of_one_message:
+            return moment == choice.at
+        if choice.messages is None:
+            return (moment.host in choice.hosts) != (moment.to in choice.hosts)
+        return moment.host != moment.to and choice.messages.include(moment.name, moment.host, moment.to)
+
+
+class Chooser:
+    """Makes the `choices` in a world that has not started yet, until `stop`. Create it outside of any host's turn."""
+
+    def __init__(self, world: SimWorld, choices: Sequence[Choice] = ()) -> None:
+        self.world = world
+        self.made: list[Made] = []
+        self.in_force: list[Made] = []
+        self.counts: dict[tuple[str, str, str, str], int] = {}
+        """The number of moments so far, by the first four fields of a `Moment`."""
+        self.states = ShownStates()
+        self.policy: Policy | None = None
+        self.on_begin: Callable[[Made], None] = lambda made: None
+        self.on_end: Callable[[Made], None] = lambda made: None
+        self._network, self._loop, self._context = world.network, world.loop, copy_context()
+        self._due: dict[Moment, list[Choice]] = {}
+        self._on_messages: list[Made] = []
+        self._queues: dict[Wire, deque[tuple[InFlightMessage, Made | None]]] = {}
+        """The messages that wait behind a delayed one, each with the choice that delays it, if any."""
+        self._stopped_by: dict[str, Made] = {}
+        for choice in choices:
+            self._due.setdefault(choice.at, []).append(choice)
+        for moment in self._due:
+            if moment.event == TIME:
+                self._loop.call_at(moment.seconds + _AFTER_TIES, self._pass, moment, context=self._context)
+        self._network.chooser = self
+
+    def stop(self) -> None:
+        """Makes no further choice, and lets all further messages pass."""
+        self._network.chooser = None
+        self._due.clear()
+        self.policy = None
+
+    def end_all(self) -> None:
+        for made in list(self.in_force):
+            self._end(made)
+
+    def end_after(self, made: Made, seconds: float) -> None:
+        """Gives a choice that is in force another length, which must not be over yet."""
+        made.choice = made.choice._replace(seconds=seconds)
+        if made.timer is not None:
+            made.timer.cancel()
+        if seconds != UNTIL_HEALING:
+            made.timer = self._loop.call_at(made.since + seconds + _AFTER_TIES, self._end, made, context=self._context)
+
+    # ── moments, as the network reports them ─────────────────────────────────────────────────────────────────
+
+    def intercept(self, message: InFlightMessage) -> bool:
+        """Returns True if it has dealt with the message, and False if that is to be sent as usual."""
+        wire: Wire = message[0]
+        moment = self._count(MESSAGE, wire.src, message[2], wire.link.dst)
+        chosen = self._choices_at(moment, message[8])
+        if not (chosen or self._on_messages or self._queues):
+            return False
+        for choice in chosen:
+            if _is_before_sending(choice):
+                self._begin(choice)
+        self._carry(message, moment)
+        for choice in chosen:
+            if not _is_before_sending(choice):
+                self._begin(choice)
+        return True
+
+    def before_sync(self, host: str) -> None:
+        self._pass(self._count(SYNC, host))
+
+    def noted(self, record: Record) -> None:
+        _, _, host, _, event, data = record
+        if event == values.DECISION:
+            rule = data["rule"].removeprefix(own_words.PREFIX)
+            self._pass(self._count(DECISION, host, rule), data["facts"].get(own_words.FACTS))
+            return
+        for name, (_, value) in self.states.apply(record).items():
+            if name != UP:
+                self._pass(self._count(CHANGE, host, name), value)
+        if event == "boot":  # the host's task does not exist yet, so a kill could not end it
+            self._loop.call_soon(self._pass, self._count(START, host), context=self._context)
+
+    def held(self) -> Iterator[InFlightMessage]:
+        for made in self._on_messages:
+            yield from made.held
+        for queue in self._queues.values():
+            yield from (message for message, _ in queue)
+
+    def _count(self, event: str, host: str, name: str = "", to: str = "") -> Moment:
+        key = event, host, name, to
+        number = self.counts[key] = self.counts.get(key, 0) + 1
+        return Moment(event, host, name, to, number)
+
+    def _choices_at(self, moment: Moment, detail: Any) -> Sequence[Choice]:
+        listed = self._due.pop(moment, ())
+        return listed if self.policy is None else (*listed, *self.policy(moment, detail))
+
+    def _pass(self, moment: Moment, detail: Any = None) -> None:
+        for choice in self._choices_at(moment, detail):
+            self._begin(choice)
+
+    # ── beginning and ending ─────────────────────────────────────────────────────────────────────────────────
+
+    def _begin(self, choice: Choice) -> None:
+        made = Made(choice, f"c{len(self.made) + 1}", self._loop.now)
+        self.made.append(made)
+        self.in_force.append(made)
+        self.on_begin(made)
+        if _is_before_sending(choice):
+            self._on_messages.append(made)
+        else:
+            for host in choice.hosts:
+                self._strike(made, host)
+        is_instant = choice.action == TIMEOUT or (choice.action == LOSS and choice.is_of_one_message)
+        if is_instant:
+            made.timer = self._loop.call_soon(self._end, made, context=self._context)
+        else:
+            self.end_after(made, choice.seconds)
+
+    def _strike(self, made: Made, host: str) -> None:
+        choice, world = made.choice, self.world
+        if host not in world.hosts():
+            return
+        if choice.action == KILL:
+            has_hit = world.crash_now(host, UNSYNCED_AFTER[choice.disk])
+        elif choice.action == PAUSE:
+            has_hit = world.pause_now(host)
+        else:
+            has_hit = world.advance_clocks(host, choice.seconds)
+        if has_hit:
+            made.hits[host, ""] += 1
+        if has_hit and choice.action != TIMEOUT:
+            self._stopped_by[host] = made
+
+    def _end(self, made: Made) -> None:
+        if made.until is not None:
+            return
+        made.until = self._loop.now
+        self.in_force.remove(made)
+        if made in self._on_messages:
+            self._on_messages.remove(made)
+            self._release(made)
+        for host in made.choice.hosts:
+            if self._stopped_by.get(host) is made:
+                del self._stopped_by[host]
+                self.world.bring_back(host)
+        self.on_end(made)
+
+    # ── messages ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _carry(self, message: InFlightMessage, moment: Moment) -> None:
+        """Sends the message under the oldest choice that meets it."""
+        wire: Wire = message[0]
+        is_of_client = not wire.length
+        made = None if is_of_client else next((each for each in self._on_messages if each.meets(moment)), None)
+        if made is None:
+            self._send_in_order(message, None)
+            return
+        made.hits[moment.host, moment.to] += 1
+        action = made.choice.action
+        if action in (REORDER, DUPLICATE):
+            made.held.append(message)
+        if action == DUPLICATE:
+            self._send_in_order(message, None)
+        elif action == DELAY:
+            self._send_in_order(message, made)
+        elif action != REORDER:
+            sender, kind, boot, id, lamport = wire.src, message[2], message[3], message[4], message[7]
+            self._network.record((self._loop.now, lamport, sender, boot, DROP, kind, moment.to, id, made.id))
+        self._note_hindrance(made, moment)
+
+    def _note_hindrance(self, made: Made, moment: Moment) -> None:
+        """`why` finds the fault behind a silence by these notes. They have no length of a delay, which may change."""
+        boot = self._network.hosts[moment.host].boot
+        if boot is None or boot.hindrances is None or made.choice.action == DUPLICATE:
+            return
+        is_lost = made.choice.action in (LOSS, ISOLATE)
+        boot.hindrances.add(made.id, "dropped" if is_lost else "delayed", moment.host, moment.to, moment.name)
+
+    def _send_in_order(self, message: InFlightMessage, delayed_by: Made | None) -> None:
+        wire: Wire = message[0]
+        if delayed_by is None and wire not in self._queues:
+            self._network.transmit(message)
+        else:
+            self._queues.setdefault(wire, deque()).append((message, delayed_by))
+
+    def _release(self, ended: Made) -> None:
+        for wire, queue in list(self._queues.items()):
+            while queue and _is_free(queue[0][1]):
+                self._network.transmit(queue.popleft()[0])
+            if not queue:
+                del self._queues[wire]
+        held, ended.held = ended.held, []
+        for message in held:
+            self._network.transmit(message)
+
+
+def _is_before_sending(choice: Choice) -> bool:
+    return choice.action in OF_MESSAGES or choice.action == ISOLATE
+
+
+def _is_free(delayed_by: Made | None) -> bool:
+    return delayed_by is None or delayed_by.until is not None
