@@ -91,7 +91,7 @@ class Guard:
 
     def count_output(self) -> None:
         if self._outputs.add() > MOST_IN_A_SECOND:
-            text = f"this host has made over {MOST_IN_A_SECOND:,} messages, decisions and printed lines in a second"
+            text = f"this host has made over {MOST_IN_A_SECOND:,} messages, records and printed lines in a second"
             self.refuse(text, "look for a loop without a pause, or for messages that multiply")
 
     def discard(self, result: object) -> None:

@@ -77,10 +77,10 @@ class Piles:
             self._guard.refuse(text, "look for a loop without a pause, or wait for a reply before you send more")
 
     def add_record(self, size: int) -> None:
-        """Counts a decision or a line of the log."""
+        """Counts a decision, a change of the state or a line of the log."""
         self._guard.count_output()
         if pile := self._add(RECORDS, size + _RECORD_OVERHEAD):
-            text = f"this host has made {in_mib(pile)} of decisions and printed lines in a short time"
+            text = f"this host has made {in_mib(pile)} of decisions, shown states and printed lines in a short time"
             self._guard.refuse(text, "record less, or less often")
 
     def add_write(self, size: int) -> None:

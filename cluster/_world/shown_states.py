@@ -92,6 +92,10 @@ class ShownStates:
         self.latest[host] = FrozenDict({**self.latest[host], UP: False})
         return {UP: (True, False)}
 
+    def as_notes(self, time: float) -> list[Record]:
+        """Returns notes that lead to the present states, for a journal that leaves out everything before `time`."""
+        return [(time, 0, host, self._boots[host], STATE, {"set": dict(state)}) for host, state in self.latest.items()]
+
     def _edit(self, host: str, difference: Difference) -> dict[str, tuple[Any, Any]]:
         old = self.latest[host]
         new = self.latest[host] = _edited_dict(old, difference)

@@ -11,7 +11,7 @@ from cluster._experiments.scenario.model import CheckSpec
 from cluster._experiments.scenario.sections import CHECK_WORKLOADS
 
 MOST_FITTING = 5
-_NEED_OPTIONS = ("availability", "latency", "own", "staleness", "steady-state")
+_NEED_OPTIONS = ("availability", "latency", "own", "invariant", "eventually", "staleness", "steady-state")
 """They say nothing without limits or conditions, which the page writes only for what the user has watched."""
 _BY_KIND = {
     "StatefulSet": ("one-running-pod-per-identity",),

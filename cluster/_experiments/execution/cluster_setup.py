@@ -44,8 +44,8 @@ _WATCHDOG_LIMITS, _WATCHDOG_SLACK = 10, 10.0
 """A run waits for a silent host so many times the watchdog's limit, plus these seconds. That limit counts CPU time, of
 which a host on a busy machine gets little."""
 
-CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say", "sync")
-"""Actions that the timeline carries out itself."""
+CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say", "sync", "call")
+"""Actions that neither break nor write anything, and so have no row in ACTION_FUNCTIONS."""
 WORKER_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.needs_workers)
 """Actions on worker machines, which a cluster of the store alone does not have."""
 RESHAPING_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.reshapes)

@@ -24,6 +24,7 @@ from cluster._experiments.execution.fault_notes import note_fault
 from cluster._experiments.execution.named_faults import UNDO_TIMEOUT as UNDO_TIMEOUT
 from cluster._experiments.execution.named_faults import NamedFaults
 from cluster._experiments.execution.named_faults import undo as undo
+from cluster._experiments.execution.nemesis import calls
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.containers import ON_PODS
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
@@ -120,6 +121,8 @@ async def _with_holders(step: Step, resolver: TargetResolver) -> Step:
 async def _act(action: ActionContext) -> ActionResult:
     action.step = await _with_holders(action.step, action.resolver)
     name, targets = action.step.action, action.step.args.get("targets") or ()
+    if name == "call":  # it changes nothing that could be counted or undone
+        return await calls.call(action)
     try:
         on_pods = name in ON_PODS and names_pods(targets)
         acting = ON_PODS[name](action) if on_pods else with_containers(action, ACTION_FUNCTIONS[name])

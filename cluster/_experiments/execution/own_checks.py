@@ -23,6 +23,7 @@ from cluster._experiments.execution.workloads.own_protocol import describe_line,
 from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.history.absences import absences_by_host
 from cluster._experiments.history.bodies import as_json_data, is_own_message
+from cluster._experiments.history.host_states import as_json, states_at, value_changes
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.own_hosts import decisions_in
 from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation
@@ -53,9 +54,8 @@ def with_answers(run: Run, scenario: Scenario) -> Run:
     for check in checks_of(scenario):
         options = _options(check)
         given = _input(of_cluster(run, options["cluster"]) if options["cluster"] else run, options)
-        row: dict[str, Any] = {
-            "lookedAt": sum(map(len, (given["history"], given["decisions"], given["final"]["objects"])))
-        }
+        parts = given["history"], given["decisions"], given["states"], given["final"]["objects"]
+        row: dict[str, Any] = {"lookedAt": sum(map(len, parts))}
         try:
             if options["messages"]:
                 given["messages"] = _messages(run, options)
@@ -95,6 +95,7 @@ def _input(run: Run, options: Mapping[str, Any]) -> dict[str, Any]:
         "reads": _without_repeated(reads, run),
         "keys": run.finals.get("keys"),
         "objects": _objects(run, options["objects"]),
+        "states": as_json(states_at(run)),
     }
     faults = []
     for fault in run.strikes:
@@ -113,7 +114,9 @@ def _of_own_hosts(run: Run) -> dict[str, Any]:
         for host in hosts
         for absence in absences.get(host, ())
     ]
-    return {"decisions": decisions, "hosts": hosts, "downtimes": sorted(downtimes, key=itemgetter("start"))}
+    downtimes.sort(key=itemgetter("start"))
+    states = [change._asdict() for change in value_changes(run)]
+    return {"decisions": decisions, "states": states, "hosts": hosts, "downtimes": downtimes}
 
 
 def _messages(run: Run, options: Mapping[str, Any]) -> list[dict[str, Any]]:

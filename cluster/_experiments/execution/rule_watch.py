@@ -145,20 +145,19 @@ class RuleWatch:
         if poller is not None:
             poller.cancel()
             await asyncio.wait((poller,))
-            with suppress(UsageError, OSError):  # the cluster has gone, which the run reports by itself
-                await self._catch_up()
+            await self._catch_up()
         self._context.host_notes().on_state = lambda record: None
 
     async def _poll(self) -> None:
-        try:
-            while not self.is_broken:
-                await self._catch_up()
-                await asyncio.sleep(2 * POLL_INTERVAL)
-        except (UsageError, OSError) as error:
-            self._log.fail(f"the hosts' states could not be read: {error}", "the hosts' states could not be read")
+        while not self._log.problem:
+            await self._catch_up()
+            await asyncio.sleep(2 * POLL_INTERVAL)
 
     async def _catch_up(self) -> None:
-        await self._context.host_notes().catch_up()
+        try:
+            await self._context.host_notes().catch_up()
+        except (UsageError, OSError) as error:
+            self._log.fail(f"the hosts' states could not be read: {error}", "the hosts' states could not be read")
         changes, self._changes = self._changes, []
 
         def judge_all() -> None:

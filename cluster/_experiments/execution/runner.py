@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import asdict, replace
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.config import labs_in
@@ -37,6 +38,7 @@ from cluster._experiments.scenario import inspection, own_programs
 from cluster._experiments.scenario.model import Condition, Scenario, Step
 from cluster._experiments.scenario.semantics import crash_point_waits
 from cluster._kubernetes.topology import upstream_programs
+from cluster._world import shown_states
 from cluster._world.host import Address
 from cluster._world.interface import World
 from cluster._world.journal import JOURNAL_SPOOLING, Record
@@ -129,6 +131,8 @@ class Runner:
         if not self.log.problem:
             async with self._unless_broken():
                 await self._settle()
+            if self._rules is not None:
+                await self._rules.stop()
             self._complete = not self.log.problem
         await self._end()
         if self._complete and self.context.recordings:
@@ -381,7 +385,8 @@ class Runner:
     def without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
         began = self._began
         if began:
-            records = JOURNAL_SPOOLING.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
+            since = (_relative(r, began) for r in journal if r[0] >= began)
+            records = JOURNAL_SPOOLING.derive(journal, chain(self._earlier_states(journal), since))
         else:
             records = journal.snapshot() if isinstance(journal, Spool) else IndexedTuple(journal)
         ends = JOURNAL_SPOOLING.select(records, ("exit", "exited", "standstill"))
@@ -405,6 +410,14 @@ class Runner:
             intervals=tuple(log.computed.intervals()) if log.computed else (),
             bodies=None if self._kept is None else tuple(self._kept.bodies),
         )
+
+    def _earlier_states(self, journal: Sequence[Record]) -> list[Record]:
+        """Returns the states of hosts that ran before the run began, since their later notes have only differences."""
+        states = shown_states.ShownStates()
+        for record in JOURNAL_SPOOLING.select(journal, shown_states.EVENTS) if self.context.spec.added else ():
+            if record[0] < self._began:
+                states.apply(record)
+        return states.as_notes(0.0)
 
     def _marks(self) -> Marks:
         if not isinstance(self.world, SimWorld):

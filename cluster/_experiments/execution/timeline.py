@@ -374,7 +374,7 @@ class Timeline:
             error = f"{proof}: {describe_changes(links)}"
         text = f"{result.name}: {error}" if error else result.name
         self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step) if error else "", result.revision)
-        if not error:
+        if not error and ACTIONS[step.action].group == "objects":
             self._log.amend_timeline_event(role="change", objects=result.objects)
 
     def _outcome_of_miss(self, step: Step) -> Literal["", "unknown"]:

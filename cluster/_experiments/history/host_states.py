@@ -9,9 +9,11 @@ from typing import Any, NamedTuple
 
 from cluster._experiments.history.run import Run
 from cluster._world.journal import JOURNAL_SPOOLING, Record
-from cluster._world.shown_states import EVENTS, ShownStates, State
+from cluster._world.shown_states import EVENTS, STATE, Difference, ShownStates, State
 
 INVARIANT, EVENTUALLY = "invariant", "eventually"
+_MOST_ITEMS = 100
+"""A list or a dict with more items than this, on all its levels, is large."""
 RULES = "rules"
 """The entry of `Run.finals` that has a row for each rule: its "check" and "name", how often it was "asked", and perhaps
 the "problem" of its function, or as "broken" the last fields of a `BrokenRule`, or the time that it "heldAt"."""
@@ -79,6 +81,53 @@ def state_changes(run: Run) -> Iterator[StateChange]:
     for record in state_notes(run):
         if changed := states.apply(record):
             yield StateChange(record[0], record[2], record[3], tuple(changed), states.latest[record[2]])
+
+
+class ValueChange(NamedTuple):
+    """One change of one shown value, as the table `states` and an own check have it. Its fields are JSON values.
+
+    A large list or dict that has changed in part has only its `difference`, and None as its `value`. Otherwise a log
+    would be repeated whole for each of its entries."""
+
+    time: float
+    host: str
+    boot: int
+    name: str
+    value: Any
+    length: int | None
+    difference: Difference | None
+
+
+def value_changes(run: Run) -> Iterator[ValueChange]:
+    """Yields them in the order of time."""
+    states = ShownStates()
+    for record in state_notes(run):
+        edits = record[5].get("edit", {}) if record[4] == STATE else {}
+        for name, (_, value) in states.apply(record).items():
+            length = len(value) if isinstance(value, list | dict) else None
+            whole = None if name in edits and _is_large(value) else as_json(value)
+            yield ValueChange(record[0], record[2], record[3], name, whole, length, as_json(edits.get(name)))
+
+
+def _is_large(value: Any) -> bool:
+    found = [value]
+    for item in found:  # it grows meanwhile
+        if isinstance(item, list | dict):
+            if len(found) - 1 + len(item) > _MOST_ITEMS:
+                return True
+            found += item.values() if isinstance(item, dict) else item
+    return False
+
+
+def as_json(value: Any) -> Any:
+    """Returns a shown value with text for its bytes and keys, and None for numbers that JSON does not have."""
+    if isinstance(value, dict):
+        return {str(as_json(key)): as_json(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return list(map(as_json, value))
+    if isinstance(value, bytes):
+        return value.decode(errors="backslashreplace")
+    return None if isinstance(value, float) and not math.isfinite(value) else value
 
 
 def states_at(run: Run, rule: BrokenRule | None = None) -> dict[str, State]:

@@ -143,6 +143,8 @@ class SecretPlaces:
                 return [self._in_generator(generator) for generator in value]
             case "add" | "added" if isinstance(value, Mapping) and all(map(_is_added_hosts, value.values())):
                 return {kind: self._in_added_hosts(kind, hosts) for kind, hosts in value.items()}
+            case "body" if "call" in data or ("targets" in data and "kind" in data):
+                return self.masked(value)  # as in any message, its `key` is that of a store and unlocks nothing
             case "openAPIV3Schema":  # it describes fields such as `password`, and has no values of them
                 return value
             case "value":

@@ -17,6 +17,7 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.clients.staleness import measure_staleness
 from cluster._experiments.checkers.fault_windows import side_of
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
+from cluster._experiments.history.host_states import ValueChange, value_changes
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.record import NEVER, Operation
 from cluster._experiments.history.run import ObjectEvent, Run
@@ -181,5 +182,6 @@ TABLES: Mapping[str, Table] = {
     "faults": _table("id action name targets start end evidence effect error", _faults),
     "decisions": _table("time host subject rule text facts", _decisions),
     "messages": Table(MessageRow._fields, message_rows),
+    "states": _table(" ".join(ValueChange._fields), lambda run: value_changes(run.for_showing())),
     "failover": _table("fault node workload step time seconds earliest latest text", _failover),
 }

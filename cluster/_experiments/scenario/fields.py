@@ -32,6 +32,7 @@ from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._experiments.scenario.sections import APISERVER, CHART, CLIENT, MEMBER, POD_CLIENT, WORKLOAD
 from cluster._experiments.scenario.yaml_source import YamlPart, null_part, suggest
 from cluster._kubernetes.api import quantity
+from cluster._world import wire
 
 INVALID = object()
 """In place of a value that could not be read: the problem is noted."""
@@ -264,6 +265,16 @@ def _mapping(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, Any]:
     return found
 
 
+def _body(_: FieldSpec, part: YamlPart, __: ParseContext) -> Any:
+    body = part.data()
+    try:
+        wire.pack(body)
+    except (TypeError, ValueError, OverflowError) as error:
+        remedy = "use text, lists, mappings and numbers of up to 64 bits"
+        raise UsageError(f"no message can carry this: {error}", remedy=remedy) from None
+    return body
+
+
 def _capacity(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, dict[str, str]]:
     remedy = "such as {worker-0: {cpu: 16, memory: 64Gi}}"
     if not part.is_mapping or not all(worker.is_mapping for worker in part.fields().values()):
@@ -438,6 +449,7 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "object": _objects,
     "objects": _objects,
     "mapping": _mapping,
+    "body": _body,
     "bytes": _bytes,
     "command": _command,
     "program": _program,

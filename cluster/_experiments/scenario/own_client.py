@@ -118,6 +118,7 @@ def program_words(scenario: Scenario) -> list[str]:
     words = [word for w in scenario.workloads if w.client and w.client.pod is None for word in w.client.command]
     for _, program in own_programs.programs(scenario):
         words += [program.rpartition(":")[0]] if isinstance(program, str) else program
+    words += [each.options["run"].rpartition(":")[0] for each in own_programs.rules_of(scenario)]
     words += [hosts.file for hosts in scenario.shape.add.values()]
     words += [word for each in scenario.shape.charts for word in (each.chart, *each.files)]
     return list(dict.fromkeys(words))

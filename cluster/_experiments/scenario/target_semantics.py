@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any
 
+from cluster._base.added_hosts import MESSAGE_KIND
 from cluster._base.cluster_names import HUB, MEMBERS, in_world, split
 from cluster._base.errors import UsageError
 from cluster._base.node_hosts import node_of_host
@@ -30,7 +31,7 @@ from cluster._experiments.scenario.target import (
     or_pod,
     parse_amount,
 )
-from cluster._experiments.scenario.target_kinds import NUMBERED, ON_MEMBERS, ON_WORKERS, refusals
+from cluster._experiments.scenario.target_kinds import NUMBERED, ON_MEMBERS, ON_WORKERS, kind_of, refusals
 
 Problem = tuple[str, str]
 NEEDS_CLUSTER = ("leases", "pods", "nodes", "links")
@@ -413,6 +414,8 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     if step.action == "api":
         if step.args.get("code") not in (429, 500, 503, 504):
             yield f"an apiserver does not answer {step.args.get('code')}", "code: 429, 500, 503 or 504"
+    if step.action == "call":
+        yield from _call(step, extent)
     if step.action == "cloud" and "cloud" not in extent.shape.addons:
         yield "this cluster has no cloud", "cluster.addons: [cloud], or `up --cloud`"
     if step.time_limit == 0:
@@ -425,6 +428,19 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     named = step.args.get("object")
     if isinstance(named, str) and named.count("/") != 1:
         yield f"{named!r} is not an object", "KIND/NAME, as deployment/nginx"
+
+
+def _call(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
+    kind, added = step.args.get("kind", "kind"), list(extent.shape.add)
+    if not MESSAGE_KIND.fullmatch(kind) or kind.startswith("raft."):
+        remedy = "a word of up to 60 letters, digits, `.`, `_` and `-` that does not begin with `raft.`"
+        yield f"{kind!r} is no kind of message", remedy
+    if not added:
+        yield "this cluster has no added hosts", "cluster.add, or up --add"
+        return
+    for term in (term for target in step.args.get("targets") or () for term in target.included):
+        if kind_of(term) not in ("", "master", "worker", *added):
+            yield f"{describe(term)} is no added host", f"such as {added[0]}-0 or kind:{added[0]}"
 
 
 def _own_targets(step: Step, extent: ClusterExtent) -> Iterator[Problem]:

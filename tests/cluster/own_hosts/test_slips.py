@@ -160,7 +160,7 @@ SLIPS = {
     "paused": Slip(ONLY_ONE_SENDS, IN_FLIGHT, heavy=True, faults=({"pause": "paused-1"},)),
     "disk": Slip("while True: host.disk.append('log', bytes(500_000))  # here", "the files of this host", heavy=True),
     "decisions": Slip("while True: host.decide('keep', log='x' * 16_000)  # here", "MiB of decisions", heavy=True),
-    "prints": Slip("while True: print('x' * 2000)  # here", "MiB of decisions and printed lines", heavy=True),
+    "prints": Slip("while True: print('x' * 2000)  # here", "shown states and printed lines", heavy=True),
     "logs": Slip("import logging\nwhile True: logging.warning('x' * 2000)  # here", "printed lines", heavy=True),
     "tasks": Slip("while True: asyncio.create_task(asyncio.sleep(99))  # here", "tasks that have not", heavy=True),
     "timers": Slip(

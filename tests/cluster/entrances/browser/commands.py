@@ -90,7 +90,7 @@ def strikes(*, is_whole):
             if action not in by_action or (case.name.endswith(aim) and not by_action[action].name.endswith(aim)):
                 by_action[action] = case
         table = list(by_action.values())
-    assert {case.actions[0] for case in table} | OF_TIMELINES.keys() == ACTIONS.keys()
+    assert {case.actions[0] for case in table} | OF_TIMELINES.keys() == ACTIONS.keys() - {"call"}  # of added hosts
     found = [(f"strike {shlex.quote(json.dumps({action: given}))}", False) for action, given in OF_TIMELINES.items()]
     for case in table:
         line = f"strike {shlex.quote(json.dumps(case.entries[0]))}" + (" --for 50ms" if case.ends else "")

@@ -31,7 +31,7 @@ Look = Callable[[SimWorld, Runner], None]
 
 
 def test_each_action_of_the_table_has_a_function() -> None:
-    control = {"wait", "await", "heal", "parallel", "sequence", "say", "sync"}
+    control = {"wait", "await", "heal", "parallel", "sequence", "say", "sync", "call"}
     assert set(ACTION_FUNCTIONS) | control == set(ACTIONS)
 
 

@@ -14,7 +14,7 @@ from cluster._base.config import ADDONS, STORE_FLAGS
 from cluster._experiments.scenario import inspection, limits
 from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
 from cluster._experiments.scenario.condition import parse as condition
-from cluster._experiments.scenario.condition_subjects import SUBJECTS
+from cluster._experiments.scenario.condition_subjects import OF_ADDED_HOSTS, SUBJECTS
 from cluster._experiments.scenario.model import CheckSpec, ClusterShape, Scenario, SteadyState, Step, Workload
 from cluster._experiments.scenario.sections import READS, STORE_OPTIONS, WORKLOADS
 from cluster._experiments.scenario.target import parse as target
@@ -34,10 +34,12 @@ EXAMPLES = [spec.example for name, subject in SUBJECTS.items() for spec in subje
 CONDITIONS = tuple(
     text
     for text in EXAMPLES
-    if "clerks" not in text and " prints " not in text and not text.startswith(("cluster ", "placement "))
+    if "clerks" not in text
+    and " prints " not in text
+    and not text.startswith(("cluster ", "placement ", *OF_ADDED_HOSTS))
 )
-"""A story draws its own conditions about workloads, has no members, and may be meant for the simulator, which runs no
-commands."""
+"""A story draws its own conditions about workloads, has no members or added hosts, and may be meant for the simulator,
+which runs no commands."""
 WORDS = st.text("abcdefghijklmnopqrstuvwxyz0123456789-", min_size=1, max_size=12).map(lambda w: f"x{w}")
 TEXTS = st.one_of(
     WORDS, st.sampled_from(["yes", "1:30", "null", "~", "# not a comment", "a: b", "- c", "two\nlines", "'", "ü"])
@@ -155,6 +157,7 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
 @st.composite
 def steps(draw: st.DrawFn, nested: bool = True) -> Step:
     names = [name for name in ACTIONS if nested or name not in ("parallel", "sequence")]
+    names.remove("call")  # it needs added hosts
     action = draw(st.sampled_from(names))
     values: dict[str, Any] = {}
     if draw(st.booleans()):

@@ -35,7 +35,7 @@ AIMED = [
     (action, name)
     for action, spec in ACTIONS.items()
     for name, field in spec.fields.items()
-    if field.type == "targets" and name in ("targets", "to")
+    if field.type == "targets" and name in ("targets", "to") and action != "call"  # it takes only added hosts
 ]
 
 
