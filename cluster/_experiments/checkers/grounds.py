@@ -178,6 +178,10 @@ class Grounds:
             self._exposures[application] = Exposure(self._recorded, application)
         return self._exposures[application]
 
+    @cached_property
+    def _exposure_of_hosts(self) -> Exposure:
+        return Exposure(self._recorded, None, of_hosts=True)
+
     def _in_clusters(self, name: str, case: _Case) -> Finding:
         members, kinds = tuple(self._recorded.members), case.kinds
         if why := member_clusters.refusal(case.options.values.get("cluster", ""), members, kinds or ()):
@@ -313,7 +317,8 @@ class Grounds:
         return found
 
     def _chances_of_data(self, case: _Case, finding: Finding) -> Chances | None:
-        exposure, needs = self.exposure(case.subject.application), case.check.needs
+        exposure = self._exposure_of_hosts if case.subject.about == "added" else self.exposure(case.subject.application)
+        needs = case.check.needs
         operations = finding.judged
         if operations is None:
             operations = operations_read(self._recorded, case.check, case.options)

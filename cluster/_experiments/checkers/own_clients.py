@@ -67,7 +67,7 @@ def unasked_kinds(run: Run, workload: str) -> str:
     if workload not in run.meta.called_hosts:
         return ""
     operations = [o for o in run.operations if o.workload == workload]
-    unanswered = {o.function for o in operations} - {o.function for o in operations if o.outcome == "ok"}
+    unanswered = {_sent_as(o) for o in operations} - {_sent_as(o) for o in operations if o.outcome == "ok"}
     kinds: dict[str, str] = {}
     for _, _, host, _, _, data in JOURNAL_SPOOLING.select(run.records, (UNASKED,)):
         if data["kind"] in unanswered and host.rpartition("-")[0] == run.meta.called_hosts[workload]:
@@ -77,6 +77,10 @@ def unasked_kinds(run: Run, workload: str) -> str:
     host, wanted = next(iter(kinds.values())), ", ".join(f'"{kind}"' for kind in sorted(kinds))
     remedy = ", or leave out cas with `options: {swaps: 0}`" if list(kinds) == ["cas"] else ""
     return f"; {host} did not ask for such messages, so call host.receive({wanted}){remedy}"
+
+
+def _sent_as(o: Operation) -> str:
+    return "txn" if o.kind == "rw-txn" else o.function
 
 
 def never_read_back(run: Run, workload: str) -> str:

@@ -38,6 +38,7 @@ from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.near_misses import near_misses
+from cluster._experiments.checkers.own_clients import report_of
 from cluster._experiments.checkers.unmodelled import has_volume
 from cluster._experiments.history.crash_states import sweeps_in
 from cluster._experiments.history.effects import EffectKind
@@ -77,10 +78,12 @@ class _Span:
 
 
 class Exposure:
-    """What the hazards of one run could do to an application, or without one to Capstan's store."""
+    """What the hazards of one run could do to an application, or without one to Capstan's store.
 
-    def __init__(self, run: Run, application: Application | None) -> None:
-        self._run = run
+    With `of_hosts`, the subject is the user's hosts that workloads call. They may depend on anything in the cluster."""
+
+    def __init__(self, run: Run, application: Application | None, *, of_hosts: bool = False) -> None:
+        self._run, self._of_hosts = run, of_hosts
         self._application = without_addons(application) if application else None
 
     # ── the rule ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -120,12 +123,22 @@ class Exposure:
 
     def missing_pods(self, least: int) -> Missing | None:
         """Returns a ground if the final reads have reached fewer pods than a check wants to compare."""
+        if self._of_hosts:
+            return self._missing_hosts(least)
         read = self._read_at_last
         if len(read) >= least or not self._reached(_healing_since(self._run)):
             return None
         reached = f"reached only {_pods(read)}" if read else "were not seen to reach any pod"
         text = f"the final reads {reached}, and the check needs {least} pods to compare"
         return Missing("risk", f"{text}; let CAPSTAN_CLIENT choose the replica that a client asks")
+
+    def _missing_hosts(self, least: int) -> Missing | None:
+        reports = (report_of(self._run, workload) for workload in self._run.meta.called_hosts)
+        read = sorted({host for report in reports for host in report.get("finalHosts", {}).values()})
+        if not read or len(read) >= least:
+            return None
+        text = f"only {some_names(read)} answered the final reads, and the check needs {least} hosts to compare"
+        return Missing("risk", f"{text}; let every host answer reads, or write `pods: {len(read)}`")
 
     def _idleness(self, hazard: Hazard, span: _Span, stake: Stake) -> Idleness | None:
         if self._struck_only_unused(hazard):
@@ -147,15 +160,20 @@ class Exposure:
         writes: dict[str, float] = {}
         answers: dict[str, float] = {}
         for o in operations if self.hazards else ():
-            if o.outcome != "ok" or (o.workload in self._run.meta.own_clients) != bool(self._application):
+            if o.outcome != "ok" or not self._is_of_subject(o):
                 continue
-            workload = o.workload if self._application else ""
+            workload = o.workload if self._application or self._of_hosts else ""
             answers[workload] = max(answers.get(workload, o.end), o.end)
             if o.end < writes.get(workload, math.inf) and is_acknowledged_write(o):
                 writes[workload] = o.end
         # A workload that only reads has the keys of another, whose writes are then at stake.
         shared = min(writes.values(), default=math.inf)
         return {workload: _Span(writes.get(workload, shared), last) for workload, last in answers.items()}
+
+    def _is_of_subject(self, operation: Operation) -> bool:
+        if operation.workload in self._run.meta.called_hosts:
+            return self._of_hosts
+        return not self._of_hosts and (operation.workload in self._run.meta.own_clients) == bool(self._application)
 
     def _explain(self, hazard: Hazard, why: Idleness | None, workload: str) -> str:
         whose, of = (f" of the workload {workload}", f" of {workload}") if workload else ("", "")
@@ -309,6 +327,8 @@ class Exposure:
     def _struck(self) -> list[InjectedFault]:
         """The faults that struck the subject. One that only brings something back harms nothing."""
         faults = [fault for fault in hitting(self._run) if not fault.did("started")]
+        if self._of_hosts:
+            return faults
         if self._application is None:
             return fairness.touching_store(self._run, faults)
         return [fault for fault in faults if touch_of(self._run, self._application, fault) == "pods"]

@@ -388,6 +388,8 @@ def _shared_key_problems(workload: Workload, scenario: Scenario) -> Iterator[tup
         yield text, suggest(name, owners) if owners else "leave it out"
     elif (owner.client is None) != (workload.client is None):
         yield f"keysOf: only one of this workload and {name!r} has a `client`", "give both one, or neither"
+    elif owner.calls_hosts != workload.calls_hosts:
+        yield f"keysOf: only one of this workload and {name!r} calls hosts", "give both `client.hosts`, or neither"
     elif owner.cluster != workload.cluster:
         yield f"keysOf: {name!r} uses another cluster", f"cluster: {owner.cluster or HUB}"
     elif owner.keys != workload.keys:

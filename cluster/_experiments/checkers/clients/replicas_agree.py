@@ -83,7 +83,7 @@ CHECKS: Mapping[str, Check] = {
         "After healing, the final reads of all clients of a workload return the same data.",
         _check,
         ("operations",),
-        {"pods": Option("integer", "the fewest pods that the final reads must reach; fewer is unknown", 2, above=0)},
+        {"pods": Option("integer", "the fewest pods or hosts that the final reads must reach", 2, above=0)},
         about="store",
         needs=Needs(clients=READ_BY_ALL, stake="writes", sees_losses=False),
         vary=_with_pods,

@@ -21,8 +21,8 @@ def is_foreign(history: Sequence[Operation]) -> bool:
 
 
 def last_final_reads(history: Iterable[Operation]) -> list[Operation]:
-    """Returns each reader's last one, answered or not."""
-    return list({(o.client, o.site): o for o in history if o.mode == FINAL}.values())
+    """Returns each reader's last one, answered or not. A workload's reader that turns to another host stays one."""
+    return list({(o.client, "" if o.workload else o.site): o for o in history if o.mode == FINAL}.values())
 
 
 def answered_final_reads(history: Iterable[Operation], tally: Tally) -> list[Operation]:

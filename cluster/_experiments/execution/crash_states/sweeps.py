@@ -96,7 +96,7 @@ class _Sweeper:
         for workload in self._context.scenario.workloads:
             label = workload.name or workload.type
             application = without_addons(application_of(self._run, [label], self._inventory))
-            if workload.client is None or pod.name not in application.pods:
+            if not workload.runs_program or pod.name not in application.pods:
                 continue
             others = [each for each in application.members if each.name != pod.name and each.until == pod.until]
             if sharing := next((each for each in others if each.group == pod.group or _has_claim(each)), None):

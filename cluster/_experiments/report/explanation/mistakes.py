@@ -31,7 +31,9 @@ def usual_mistakes(run: Run, verdict: Verdict) -> Iterator[Section]:
         finding = result.finding
         numbers = valid_indexes(finding.evidence.get("operations"), run.operations)
         shown = [run.operations[n] for n in numbers if run.operations[n].workload in run.meta.own_clients]
-        if finding.outcome == "violated" and not result.as_expected and shown:
+        if finding.outcome != "violated" or result.as_expected or not shown:
+            continue
+        if shown[0].workload not in run.meta.called_hosts:  # or else such a mistake is the algorithm's, and a finding
             application = without_addons(application_of(run, [shown[0].workload]))
             sentences += [*_wrong_mount(run, finding, application), *_failure_for_unknown(finding, shown)]
             sentences += [*_retries(run, finding, shown), *_answers_of_the_dead(run, application, shown)]

@@ -43,11 +43,11 @@ def client_problems(run: Run) -> Iterator[Section]:
         if not why:
             continue
         sentences = [f"{why if report.get('problem') else why[0].upper() + why[1:]}."]
-        if not any(o.outcome == "ok" and o.workload == workload for o in run.operations):
-            sentences += _ways_to_the_system(run)
-        else:
+        if any(o.outcome == "ok" and o.workload == workload for o in run.operations):
             scope = scope_of(run, (), (o for o in run.operations if o.workload == workload))
             sentences[:0] = faults.listed(run, faults.in_force(run, scope, 0.0, run.meta.seconds))
+        elif workload not in run.meta.called_hosts:
+            sentences += _ways_to_the_system(run)
         end = run.meta.seconds
         yield section(f"The clients of the workload {workload}", end, end, sentences, error_logs(run, workload))
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from cluster._experiments.checkers.application import Application, application_of
 from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.partition_sides import asks_pods
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.history.services import ServiceHistory
@@ -46,7 +47,7 @@ def asks_application(run: Run) -> bool:
 
 
 def is_of_application(run: Run, operation: Operation) -> bool:
-    return operation.asks_service or operation.workload in run.meta.own_clients
+    return asks_pods(run, operation)
 
 
 def scope_of(run: Run, histories: Sequence[ServiceHistory], requests: Iterable[Operation] | None = None) -> Scope:
