@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
+from functools import lru_cache
 from pathlib import Path
 
 from cluster._own_hosts.loading import file_beside
@@ -41,22 +42,31 @@ def unrepeatable_uses(files: Iterable[str]) -> tuple[str, ...]:
     paths = list(dict.fromkeys(map(Path, files)))
     for path in paths:
         try:
-            tree = ast.parse(path.read_bytes())
+            modules, uses = _read(path.read_bytes())
         except (OSError, SyntaxError, ValueError):
             continue  # loading the file reports that
-        nodes = [node for statement in tree.body if not _is_main_guard(statement) for node in ast.walk(statement)]
-        imported = dict(_imported_names(nodes))
-        for module in imported.values():
+        for module in modules:
             beside = file_beside(path.parent, module.partition(".")[0])
             if beside is not None and beside not in paths:
                 paths.append(beside)
-        calls = [node for node in nodes if isinstance(node, ast.Call)]
-        for call in sorted(calls, key=lambda node: node.lineno):
-            function = _full_name(call.func, imported)
-            if remedy := _remedy(function, call):
-                place = place_at(str(path), call.lineno)
-                found.setdefault(function, f"{place} calls {function}, so a seed cannot repeat this run; {remedy}")
+        for line, function, remedy in uses:
+            place = place_at(str(path), line)
+            found.setdefault(function, f"{place} calls {function}, so a seed cannot repeat this run; {remedy}")
     return tuple(found.values())
+
+
+@lru_cache(64)  # a search asks before each of its runs
+def _read(source: bytes) -> tuple[tuple[str, ...], tuple[tuple[int, str, str], ...]]:
+    """Returns what the source imports, and the line, the function and the remedy of each such call."""
+    tree = ast.parse(source)
+    nodes = [node for statement in tree.body if not _is_main_guard(statement) for node in ast.walk(statement)]
+    imported, uses = dict(_imported_names(nodes)), []
+    calls = [node for node in nodes if isinstance(node, ast.Call)]
+    for call in sorted(calls, key=lambda node: node.lineno):
+        function = _full_name(call.func, imported)
+        if remedy := _remedy(function, call):
+            uses.append((call.lineno, function, remedy))
+    return tuple(imported.values()), tuple(uses)
 
 
 def _is_main_guard(statement: ast.stmt) -> bool:
