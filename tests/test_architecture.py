@@ -626,6 +626,7 @@ REAL_BY_NATURE = (
     "cluster/_base/trees.py",
     "cluster/_base/program.py",  # asks PATH how the program is called
     "cluster/_experiments/execution/crash_states/",
+    "cluster/_experiments/execution/function_server.py",
     "cluster/_experiments/execution/helm.py",
     "cluster/_experiments/execution/user_function.py",
     "cluster/_experiments/execution/user_program.py",
@@ -695,7 +696,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/apiserver/rest": "handlers over_bus request_metrics webhook_client",
     "cluster/_kubernetes/apiserver/rest/streaming": "exec logs port_forward watch",
     "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read connection encryption health member_monitor",
-    "cluster/_own_hosts": "api component face guard host_logging inbox limits store",
+    "cluster/_own_hosts": "api component face guard host_logging inbox limits store workload_calls",
     "cluster/_kubernetes/client": "client election events informer reflector",
     "cluster/_kubernetes/controllers": "manager plan_executor",
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
@@ -710,8 +711,8 @@ SHELLS_BY_FOLDER = {
     ),
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
-    "cluster/_experiments/execution/workloads": "command computed mixed own own_final generator past client services "
-    "lock objects runner watch",
+    "cluster/_experiments/execution/workloads": "command computed mixed own own_calls own_final own_program generator "
+    "past client services lock objects runner watch",
     "cluster/_experiments/failures": "trial",
     "cluster/_entrances/gym": "health",
     "cluster/_entrances/python": "handle federation_handle",

@@ -1,32 +1,62 @@
-"""Makes a program of a user's Python function: `python user_function.py FILE FUNCTION`.
+"""The server that makes a program of a user's Python function. function_server.py starts it, and asks it.
 
-The function gets the JSON value on standard input. The dict that it returns, or each item that it yields, becomes a
-line on standard output. This file imports nothing of Capstan, so that it starts quickly.
+A question is one byte on standard input, with four descriptors: a file, the function's standard output and error, and a
+socket. The file's first line says what to call, and its second is the JSON value that the function gets. The dict that
+it returns, or each item that it yields, becomes a line of its output.
+
+    server      It only forks, and never executes the user's code.
+      keeper    It leads a new process group, and writes the function's exit status to the socket. When the socket is
+                closed, as by the end of the run's process, it kills the group.
+        caller  It executes the user's file, calls the function, and exits.
+
+This file imports nothing of Capstan, so that it starts quickly.
 """
 
 from __future__ import annotations
 
+import atexit
+import gc
 import importlib.util
+import io
 import json
 import os
 import random
+import signal
+import socket
 import sys
+import threading  # noqa: TID251  (a program of its own)
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import lru_cache, partial
+from types import CodeType
+from typing import Any, NoReturn
+
+USUAL_IMPORTS = ("asyncio", "dataclasses", "statistics", "typing")
+"""The server imports these once it is asked again. A check often shares its file with hosts, which need asyncio."""
 
 
-def _call(file: str, name: str) -> None:
+@lru_cache(16)
+def _compiled(source: bytes, path: str) -> CodeType:
+    return compile(source, path, "exec", dont_inherit=True)
+
+
+def _code_of(path: str) -> CodeType:
+    with open(path, "rb") as file:
+        return _compiled(file.read(), path)
+
+
+def _call(file: str, name: str, given: Any) -> None:
     lines = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # a `print` in the function is no answer
     sys.stdout = sys.stderr
-    given = json.load(sys.stdin)
     random.seed(given["seed"])
-    sys.path.insert(0, os.path.dirname(os.path.abspath(file)))
-    spec = importlib.util.spec_from_file_location("capstan_user_module", file)
+    path = os.path.abspath(file)
+    sys.path.insert(0, os.path.dirname(path))
+    spec = importlib.util.spec_from_file_location("capstan_user_module", path)
     assert spec is not None
-    assert spec.loader is not None
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
+    exec(_code_of(path), vars(module))
     if not callable(function := getattr(module, name, None)):
         raise SystemExit(f"{file} has no function {name}")
     result = function(given)
@@ -35,16 +65,131 @@ def _call(file: str, name: str) -> None:
         lines.flush()
 
 
-def main(file: str, name: str) -> None:
+def _as_caller(question: dict[str, Any], given: bytes, preloaded: Sequence[str]) -> None:
     """Exits with one line that names the place in the user's file, if the function raises."""
-    path = os.path.abspath(file)
+    file = question["file"]
+    path = os.path.join(question["folder"], file)
     try:
-        _call(file, name)
+        os.chdir(question["folder"])
+        path = os.path.abspath(file)
+        if os.environ != question["env"]:
+            os.environ.clear()
+            os.environ.update(question["env"])
+        _forget_if_shadowed(preloaded, os.path.dirname(path))
+        _call(file, question["function"], json.loads(given))
     except Exception as error:
         frames = [each for each in traceback.extract_tb(error.__traceback__) if os.path.abspath(each.filename) == path]
         place = f"{file}:{frames[-1].lineno}" if frames else file
         raise SystemExit(" ".join(f"{place}: {type(error).__name__}: {error}".split())) from None
 
 
+def _exit_after(work: Callable[[], None]) -> NoReturn:
+    """Exits as Python does, except that it tears down no modules, which would take longer than all else together."""
+    status = 1
+    try:
+        status = _status_of(work)
+        threading._shutdown()  # type: ignore[attr-defined]  # noqa: SLF001  (multiprocessing ends its children so too)
+        atexit._run_exitfuncs()  # noqa: SLF001
+        for each in (*gc.get_objects(), sys.__stdout__, sys.__stderr__):  # the frozen objects are not listed
+            if isinstance(each, io.IOBase):
+                with suppress(OSError, ValueError):
+                    each.flush()
+    finally:
+        os._exit(status)
+
+
+def _status_of(work: Callable[[], None]) -> int:
+    try:
+        work()
+    except SystemExit as end:
+        if end.code is None or isinstance(end.code, int):
+            return end.code or 0
+        print(end.code, file=sys.stderr)
+        return 1
+    except BaseException:
+        traceback.print_exc()
+        return 1
+    return 0
+
+
+def _forget_if_shadowed(preloaded: Sequence[str], folder: str) -> None:
+    """A user's own statistics.py must be found in the second question as it was in the first."""
+    with suppress(OSError):
+        if not {name.removesuffix(".py") for name in os.listdir(folder)}.isdisjoint(preloaded):
+            for name in preloaded:
+                del sys.modules[name]
+
+
+def _as_keeper(caller: int, leash: int) -> NoReturn:
+    has_ended = threading.Event()
+
+    def report_end() -> None:
+        status = os.waitstatus_to_exitcode(os.waitpid(caller, 0)[1])
+        has_ended.set()
+        with suppress(OSError):
+            os.write(leash, str(status).encode())
+
+    try:
+        threading.Thread(target=report_end).start()
+        with suppress(OSError):
+            os.read(leash, 1)
+        if not has_ended.is_set():
+            os.kill(caller, signal.SIGKILL)  # it may have left the group
+    finally:
+        os.killpg(0, signal.SIGKILL)
+        os._exit(1)
+
+
+def _fork_twice(file: int, output: int, errors: int, leash: int) -> bool:
+    """Returns False in the server, and True in the caller."""
+    if os.fork():
+        return False
+    os.setpgid(0, 0)
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    os.dup2(file, 0)  # in place of the server's socket
+    if caller := os.fork():
+        _as_keeper(caller, leash)
+    os.dup2(output, 1)
+    os.dup2(errors, 2)
+    return True
+
+
+def _preload() -> list[str]:
+    before = set(sys.modules)
+    for name in USUAL_IMPORTS:
+        importlib.import_module(name)
+    return sorted(set(sys.modules) - before)
+
+
+def _receive() -> list[int]:
+    """Returns the descriptors of the next question, or none if nobody can ask any more."""
+    server = socket.socket(fileno=0)
+    try:
+        return socket.recv_fds(server, 1, 4)[1]
+    finally:
+        server.detach()
+
+
+def main() -> None:
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the keepers leave no zombies
+    preloaded: list[str] = []
+    asked = 0
+    while descriptors := _receive():
+        asked += 1
+        if asked == 2:
+            preloaded = _preload()
+        with open(descriptors[0], "rb", closefd=False) as file:
+            file.seek(0)
+            question, given = json.loads(file.readline()), file.read()
+        with suppress(Exception):  # the caller meets it again, and reports it
+            _code_of(os.path.abspath(os.path.join(question["folder"], question["file"])))
+        gc.freeze()  # or else a collection in the caller would visit, and so copy, every page
+        is_caller = _fork_twice(*descriptors)
+        for descriptor in descriptors:
+            os.close(descriptor)
+        if is_caller:
+            _exit_after(partial(_as_caller, question, given, preloaded))
+
+
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

@@ -14,11 +14,11 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from typing import IO, Any
 
-from cluster._experiments.execution import user_function
+from cluster._experiments.execution.function_server import FunctionCall, environment
 from cluster._experiments.execution.workloads.own_protocol import MAX_LINE, describe_line, one_line
 from cluster._experiments.scenario.model import Program
 
@@ -49,6 +49,12 @@ def absence(program: Program, folder: str) -> str:
     return "" if shutil.which(os.path.join(folder, name) if "/" in name else name) else f"there is no program {name}"
 
 
+def _kill(process: subprocess.Popen[bytes], group: int) -> None:
+    process.kill()  # it may have left the group
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(group, signal.SIGKILL)
+
+
 class UserProgram:
     """A running program. Its methods raise ProgramError, and `close` ends it together with its process group."""
 
@@ -56,35 +62,40 @@ class UserProgram:
         self.lines = 0
         self.has_ended = False
         self._output, self._errors = bytearray(), b""
-        if isinstance(program, str):
-            program = (sys.executable, "-P", "-B", user_function.__file__, *program.rsplit(":", 1))
+        text = json.dumps(given).encode() + b"\n"
         try:
             with ExitStack() as stack, tempfile.TemporaryFile() as file:
-                file.write(json.dumps(given).encode() + b"\n")
-                file.seek(0)
-                self._start(stack, with_interpreter(program, folder), folder, file)
+                self._pipes = stack.enter_context(selectors.DefaultSelector())
+                if isinstance(program, str):
+                    self._call(stack, FunctionCall(program, folder, text, file))
+                else:
+                    file.write(text)
+                    file.seek(0)
+                    self._start(stack, with_interpreter(program, folder), folder, file)
                 self.close = stack.pop_all().close
         except OSError as error:
             raise ProgramError(f"it cannot be started: {error}") from None
 
+    def _call(self, stack: ExitStack, call: FunctionCall) -> None:
+        stack.callback(call.close)
+        self._poll: Callable[[], int | None] = call.poll
+        self._watch(stdout=call.stdout, stderr=call.stderr, ending=call.ending)
+
     def _start(self, stack: ExitStack, command: list[str], folder: str, given: IO[bytes]) -> None:
-        pipe = subprocess.PIPE
+        pipe, env = subprocess.PIPE, environment()
         group = stack.enter_context(subprocess.Popen(LEASH, stdin=pipe, process_group=0)).pid
-        env = {**os.environ, "PYTHONHASHSEED": "0"}  # or else the order of a set would differ under the same seed
-        self._process = stack.enter_context(
+        process = stack.enter_context(
             subprocess.Popen(
                 command, stdin=given, stdout=pipe, stderr=pipe, cwd=folder or None, env=env, process_group=group
             )
         )
-        stack.callback(self._kill, group)
-        self._pipes = stack.enter_context(selectors.DefaultSelector())
-        for each in filter(None, (self._process.stdout, self._process.stderr)):
-            self._pipes.register(each, selectors.EVENT_READ)
+        stack.callback(_kill, process, group)
+        self._poll = process.poll
+        self._watch(stdout=process.stdout, stderr=process.stderr)
 
-    def _kill(self, group: int) -> None:
-        self._process.kill()  # it may have left the group
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(group, signal.SIGKILL)
+    def _watch(self, **sources: Any) -> None:
+        for name, source in sources.items():
+            self._pipes.register(source, selectors.EVENT_READ, name)
 
     def line(self, wait: float) -> bytes | None:
         """Returns the next line, or None if there is none within `wait` seconds, or if the program has ended."""
@@ -113,12 +124,12 @@ class UserProgram:
 
     def _read(self, wait: float) -> None:
         # The status comes first, since all that an ended process wrote is in its pipes. A child may keep them open.
-        status = self._process.poll()
+        status = self._poll()
         ready = self._pipes.select(wait if status is None else 0)
         for key, _ in ready:
-            if not (data := os.read(key.fd, CHUNK)):
+            if key.data == "ending" or not (data := os.read(key.fd, CHUNK)):
                 self._pipes.unregister(key.fileobj)
-            elif key.fileobj is self._process.stdout:
+            elif key.data == "stdout":
                 self._output += data
             else:
                 self._errors = (self._errors + data)[-CHUNK:]
