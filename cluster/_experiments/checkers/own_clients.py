@@ -6,10 +6,9 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from cluster._base.added_hosts import UNASKED
+from cluster._experiments.history.own_hosts import unasked_operations
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
-from cluster._world.journal import JOURNAL_SPOOLING
 
 GENERATORS = "generators"
 """The entry of `Run.finals` that has, for each workload with a generator, its "problem" or the time when it "ended"."""
@@ -69,9 +68,9 @@ def unasked_kinds(run: Run, workload: str) -> str:
     operations = [o for o in run.operations if o.workload == workload]
     unanswered = {_sent_as(o) for o in operations} - {_sent_as(o) for o in operations if o.outcome == "ok"}
     kinds: dict[str, str] = {}
-    for _, _, host, _, _, data in JOURNAL_SPOOLING.select(run.records, (UNASKED,)):
-        if data["kind"] in unanswered and host.rpartition("-")[0] == run.meta.called_hosts[workload]:
-            kinds.setdefault(data["kind"], host)
+    for host, kind in unasked_operations(run):
+        if kind in unanswered and host.rpartition("-")[0] == run.meta.called_hosts[workload]:
+            kinds.setdefault(kind, host)
     if not kinds:
         return ""
     host, wanted = next(iter(kinds.values())), ", ".join(f'"{kind}"' for kind in sorted(kinds))

@@ -89,9 +89,8 @@ class Subjects:
         if not (needs.clients or needs.of_all_types) or not (meta.asks_pods or meta.api_workloads):
             return self.part(check.about)
         read = self._workloads_read(check, options)
-        own = own_clients_read(self._run, check, options)
         of_pods = [name for name in read if name in (self.asking_pods if needs.of_all_types else ())]
-        if of_pods := of_pods or [name for name in own if name not in meta.called_hosts]:
+        if of_pods := of_pods or self._programs_read(check, options):
             return self.application(of_pods)
         if needs.requests and meta.asks_pods and not (self.asking_pods or (read and options["workload"])):
             return self.application()  # its clients have not got as far as a request
@@ -105,6 +104,9 @@ class Subjects:
         if read and all(name in meta.called_hosts for name in read):
             return True
         return bool(meta.added) and check.needs.any_workload and not (meta.asks_pods or options.values.get("workload"))
+
+    def _programs_read(self, check: Check, options: Options) -> list[str]:
+        return [name for name in own_clients_read(self._run, check, options) if name not in self._run.meta.called_hosts]
 
     def _workloads_read(self, check: Check, options: Options) -> list[str]:
         run, only, cluster = self._run, options.values.get("workload"), options.values.get("cluster")

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
 
-from cluster._base.added_hosts import LOGGED, TASK_ENDED
+from cluster._base.added_hosts import LOGGED, TASK_ENDED, UNASKED
 from cluster._experiments.history.run import Meta, Run
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION, decision_of
@@ -51,6 +51,11 @@ def printed_lines(run: Run) -> dict[str, list[tuple[float, str]]]:
     for time, _, host, _, event, data in JOURNAL_SPOOLING.select(run.records, LOGGED):
         lines.setdefault(host, []).append((time, LOGGED[event].format_map(data)))
     return lines
+
+
+def unasked_operations(run: Run) -> list[tuple[str, str]]:
+    """Returns each host with a kind of operation that timed out before the host first asked for that kind."""
+    return [(host, data["kind"]) for _, _, host, _, _, data in JOURNAL_SPOOLING.select(run.records, (UNASKED,))]
 
 
 def ended_tasks(run: Run) -> list[str]:
