@@ -31,7 +31,7 @@ _MOST_LISTED = 8
 class _Unit(NamedTuple):
     """One value of the option `per`: the names of its two figures, and the words that follow a number."""
 
-    count: str
+    messages: str
     bytes: str
     words: str
 
@@ -110,18 +110,18 @@ def _figures(run: Run, count: int, size: int) -> dict[str, float]:
     figures = {}
     for per, divisor in (("run", 1), ("second", run.meta.seconds), ("operation", answered)):
         if divisor:
-            figures[_UNITS[per].count] = count / divisor
+            figures[_UNITS[per].messages] = count / divisor
             figures[_UNITS[per].bytes] = size / divisor
     return figures
 
 
 def _against_limits(figures: Mapping[str, float], options: Options) -> Finding:
     unit = _UNITS[options["per"]]
-    if unit.count not in figures:
+    if unit.messages not in figures:
         return nothing_to_check(
             NAME, f"answered operations to count {NAME} by", "add a workload, or choose another `per`"
         )
-    count, size = figures[unit.count], figures[unit.bytes]
+    count, size = figures[unit.messages], figures[unit.bytes]
     most, most_bytes = options["atMost"], options["bytes"]
     summary = f"{_number(count, most)} messages with {_number(size, most_bytes)} bytes were sent{unit.words}"
     limits = [(count, most, "messages"), (size, most_bytes, "bytes")]

@@ -36,7 +36,7 @@ _MOST_HOSTS = 12
 """The search looks at so many hosts, the nearest first. A report asks hundreds of questions, of up to 200 hosts."""
 _MOST_FAULTS = 2
 """Every earlier fault has happened before the step, so only those are named that have touched a host last."""
-_CAVEAT = "The record shows this order, but does not show a cause."
+_CAVEAT = "The record shows only this order."
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -87,8 +87,10 @@ class Precedents:
         after = listed(list(dict.fromkeys(fault_clause(fault, machines) for fault in faults)))
         if noted is None:
             headline = f"{answer.headline} The last step of {start.host} came after {after}. {_CAVEAT}"
+        elif answer.origin == "start":  # its headline says that nothing has changed since then
+            headline = f"{state.text}. That came after {after}. {_CAVEAT}"
         else:
-            headline = f"{noted.host} {self._causes.decided(noted).step.text} after {after}. {_CAVEAT}"
+            headline = f"{answer.headline} That came after {after}. {_CAVEAT}"
         return replace(answer, headline=headline, steps=longer.steps, origin="fault", faults=longer.faults)
 
     def _as_stated(self, link: Link, answer: Answer) -> Link:
@@ -110,12 +112,12 @@ class Precedents:
             return self._one_message_back(start, noted, named), []
         links: list[Link] = []
         earlier: dict[_Visit, _Visit | None] = {}
-        for touch, first in touched:
+        for touch, visit in touched:
             links.append(touch.link())
-            visit, sender = first, None
-            while visit is not None:
-                earlier[visit] = earlier.get(visit) or sender
-                visit, sender = visit.later, visit
+            earlier.setdefault(visit, None)
+            while visit.later is not None:
+                earlier[visit.later] = earlier.get(visit.later) or visit
+                visit = visit.later
         for each, sender in earlier.items():
             links += self._steps_of(each, sender.got if sender else None)
         faults = sorted((touch.fault for touch, _ in touched), key=attrgetter("since"))
@@ -161,7 +163,7 @@ class Precedents:
         nearest: dict[str, tuple[_Touch, _Visit]] = {}
         latest: dict[str, float] = {}
         for visit in visits:  # it grows meanwhile
-            for touch in self._touches(visit.at):
+            for touch in self._touches(visit):
                 nearest.setdefault(touch.fault.id, (touch, visit))
                 latest[touch.fault.id] = max(touch.time, latest.get(touch.fault.id, -math.inf))
             for sender in self._senders(visit):
@@ -174,13 +176,16 @@ class Precedents:
 
     # ── how a fault touches a host ───────────────────────────────────────────────────────────────────────────
 
-    def _touches(self, moment: Moment) -> Iterator[_Touch]:
+    def _touches(self, visit: _Visit) -> Iterator[_Touch]:
         """Yields the most direct ones first."""
+        moment = visit.at
         host, time, processes = moment.host, moment.time, self._indexes.processes
         for downtime in self._last_downtimes(host, time):
             if downtime.until <= time and (fault := processes.fault_behind(downtime)):
                 yield _Touch(downtime.until, fault, partial(self._back_from, downtime))
-        for hits, last in self._indexes.obstacles.hits_before(host, time):
+        # A hit has only a time. One in the instant of a sending may be on that message, but it may follow a decision.
+        hit_until = time if visit.sent else math.nextafter(time, -math.inf)
+        for hits, last in self._indexes.obstacles.hits_before(host, hit_until):
             yield _Touch(last, hits.fault, partial(self._hit, Obstacle(hits.span, hits)))
         for fault in processes.faults_on(host, -math.inf, time, "clock moved"):
             yield _Touch(min(time, fault.until or math.inf), fault, partial(fault_link, fault))

@@ -88,7 +88,8 @@ def test_a_late_message_leads_to_the_decision_from_before_it_was_sent(tmp_path):
         "decided `follow` about leader",
         "decided `announce`",
     ]
-    assert result.why("node-0/leader").headline == "node-0 decided `resign` about leader, and named no cause."
+    resigned = "node-0 decided `resign` about leader, and named no cause. That came after node-0 was killed."
+    assert result.why("node-0/leader").headline == f"{resigned} The record shows only this order."
     with pytest.raises(capstan.UsageError, match="ask node-0/leader"):
         result.why("node-0/laeder")
     with pytest.raises(capstan.UsageError, match="as in node-0/weather"):

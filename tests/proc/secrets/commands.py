@@ -29,6 +29,7 @@ RUNS = _lines("""
 0 why teller-0 --run whole -o json -> ***
 0 logs --journal --run whole --component teller-0 -> ***
 0 export whole --out tables
+0 logs --journal --run whole --bodies --kind settings -> ***
 1 run small.yaml --out small -o json -> ***
 1 run small.yaml --jobs 1 --out sweep --vary cluster.add.teller.args.password=Zq7mark-first,Zq7mark-second -> ***
 1 hunt hunted.yaml --seeds 1 --jobs 1 --shrink-for 0 -> ***
@@ -135,6 +136,8 @@ LONG_RUNS = _lines("""
 0 why teller-0 --run small -o mermaid
 0 why --run small
 0 export small decisions -> ***
+0 export small messages --bodies -> ***
+0 logs --journal --run small --bodies -> ***
 0 report plain small
 1 run small.yaml --seeds 2 --jobs 2 --keep-failures kept -> ***
 2 run small.yaml --vary cluster.add.teller.password=Zq7mark-first,Zq7mark-second

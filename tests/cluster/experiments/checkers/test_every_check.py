@@ -73,6 +73,7 @@ OPTIONS = {
     "staleness": {"atMost": "500ms"},
     "availability": {"atLeast": "90%", "during": "fault"},
     "latency": {"atMost": "500ms"},
+    "messages": {"atMost": 1},
     "failover": {"within": "300ms"},
     "autoscaler-shrinks-late": {"window": "60s"},
 }
@@ -118,6 +119,10 @@ VIOLATIONS = {
         "50.0% of 2 operations were answered, 50.0% were refused, 0.0% got no answer; at least 90.0%",
     ),
     "latency": (history(write(1, 0, 0.50002)), "is 500.02 ms, more than 500.00 ms"),
+    "messages": (
+        run(records=[(1.0, id, "store-0", 1, "send", "raft.append", "store-1", id, 0, 30) for id in (1, 2)]),
+        "2 messages with 60 bytes were sent",
+    ),
     "lock-exclusive": (history(locks.acquire("a", 0, 1, 4), locks.acquire("b", 2, 3, 4)), "4.000 s, and b from 3.000"),
     "lease-not-early": (history(locks.lease(0, 1), locks.look(1.1, 1.2, 7), locks.look(1.5, 2, None)), "2.000"),
     "watch-order": (run(watches=[watched("a", 2, 2), watched("a", 1, 1)]), "a went back to revision 1"),

