@@ -41,7 +41,7 @@ def minimal_data(minimal: Minimal | None) -> dict[str, Any] | None:
         "runs": shrunk.runs,
         "complete": shrunk.complete,
         "reason": shrunk.reason,
-    }
+    } | ({"choices": len(minimal.after.choices), "steps": minimal.story.steps} if minimal.story else {})
 
 
 def _progress(before: str, after: str, shrunk: ShrinkResult) -> str:
@@ -60,6 +60,8 @@ def size(scenario: Scenario) -> str:
     if shape.members is not None:
         count = shape.masters + sum(each.member.masters + each.member.workers for each in shape.members.values())
         machines = f"{count} machines in a hub and {pluralize(len(shape.members), 'member')}"
+    if scenario.choices or (shape.add and not strikes):
+        return pluralize(len(scenario.choices), "choice")
     if shape.add:  # shrinking leaves such a cluster as it is
         return f"{pluralize(strikes, 'entry', 'entries')} in the timeline, {scenario.seconds:g} s"
     return (

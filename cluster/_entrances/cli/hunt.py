@@ -20,6 +20,7 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.run import load
 from cluster._experiments.campaign import seeds
+from cluster._experiments.campaign.aimed_hunt import can_aim
 from cluster._experiments.campaign.driver import CampaignOptions, HuntOptions
 from cluster._experiments.hunt.drawing import catalogue_of, is_of_real_application, possible_faults
 from cluster._experiments.hunt.realizing import validate
@@ -76,6 +77,9 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     in a cluster that runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk
     to an ordinary scenario (docs/reference/campaigns.md).
 
+    In hosts of your own, it learns where to strike, and tells its finding step by step. It then ends at the first
+    finding, unless --for or --seeds is given (docs/reference/search.md).
+
     With --client, or if the scenario has a client or a fault model, it breaks your own system on real containers
     (docs/reference/campaigns.md#hunts-on-real-containers).
 
@@ -119,8 +123,11 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
             "the simulator runs no programs, and its guesses at your images are accepted, as by --stand-in '*'"
         )
     runs = Path(STATE) / RUNS
+    names_plans = not is_count or len(chosen) == 1 or flags["schedule"] or flags["on"]
+    is_aimed = not names_plans and can_aim(scenario)
+    until_first = flags["until_first"] or (is_aimed and not flags["seconds"] and not flags["count"])
     options = HuntOptions(
-        order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), flags["until_first"], is_count
+        order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), until_first, is_count, is_aimed
     )
     return hunt_progress.run(scenario, options, opening, notes, of_manifests=of_manifests)
 

@@ -9,10 +9,12 @@ import textwrap
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
+from cluster._entrances.cli import hunt_coverage
 from cluster._entrances.cli.campaign_progress import (
     ProgressPrinter,
     coverage_lines,
@@ -24,6 +26,8 @@ from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from cluster._entrances.cli.hunt_survival import Opening
 from cluster._entrances.cli.survive import describe
+from cluster._experiments.campaign.aimed_driver import AimedDriver
+from cluster._experiments.campaign.aimed_hunt import AimedHunt
 from cluster._experiments.campaign.artifacts import Minimal
 from cluster._experiments.campaign.driver import MOST_SHRUNK, CampaignOptions, HuntDriver, HuntOptions
 from cluster._experiments.campaign.hunt import Finding, Hunt
@@ -51,9 +55,11 @@ def run(
     """Hunts, prints what it finds, and returns the exit status. Raises UsageError before anything has started.
 
     With `of_manifests` the user has asked about an application, and not about Capstan's own components."""
-    driver = HuntDriver(scenario, options)
+    driver = AimedDriver(scenario, options) if options.is_aimed else HuntDriver(scenario, options)
     hunt, order = driver.hunt, options.campaign
     printer = _Printer(hunt, options, brief=bool(scenario.shape.objects), of_manifests=of_manifests)
+    if isinstance(hunt, AimedHunt):
+        printer.coverage = partial(hunt_coverage.coverage_data, hunt, scenario)
     survival = printer.survival = _open(hunt, opening, order) if opening else None
     hunt.scope = replace(hunt.scope, notes=[*hunt.scope.notes, *notes])
     if survival is not None:
@@ -70,7 +76,8 @@ def run(
     if driver.minimals:
         warn_if_secret(scenario, next(iter(driver.minimals.values())).place.parent)
     if order.as_json:
-        print(json.dumps(_data(hunt, order, driver.minimals, survival), indent=1))
+        search = {"search": printer.coverage()} if printer.coverage else {}
+        print(json.dumps(_data(hunt, order, driver.minimals, survival) | search, indent=1))
     return INTERRUPTED if interrupted else OF_OUTCOME[_outcome(hunt, survival)]
 
 
@@ -103,6 +110,8 @@ class _Printer(ProgressPrinter):
         self._of_manifests = of_manifests
         self._guessed: set[str] = set()
         self.survival: Survival | None = None
+        self.coverage: Callable[[], dict[str, Any]] | None = None
+        """It returns what an aimed hunt has covered."""
 
     def say(self, text: str) -> None:
         self.clear()
@@ -127,12 +136,17 @@ class _Printer(ProgressPrinter):
 
     def finding(self, finding: Finding) -> None:
         first = finding.first
-        self.say(f"found with seed {first.seed}: {first.reason}\n    {self._replay(first.seed)}")
+        self.say(f"found with seed {first.seed}: {first.reason}\n    {finding.replay or self._replay(first.seed)}")
 
     def summary(self) -> None:
         if self.survival is not None:
             self.say(f"\nyour Services: {WORDS[self.survival.outcome]}  {headline(self.survival)}")
+        has_found = bool(self._hunt.findings)
+        if self.coverage is not None and not has_found:
+            self.say("\n".join(hunt_coverage.coverage_lines(self.coverage())))
         self.say("\n".join(_lines(self._hunt, self._replay, brief=self._brief, of_manifests=self._of_manifests)))
+        if self.coverage is not None and self._hunt.outcome == "holds":
+            self.say("That is no proof: other orders exist, and a longer hunt with --for tries more of them.")
 
     def chosen(self, number: int, finding: Finding) -> None:
         self.say(f"\nshrinking {number} of {len(self._hunt.findings)}: {finding.kind}, seed {finding.first.seed}")
@@ -140,6 +154,8 @@ class _Printer(ProgressPrinter):
     def shrunk(self, minimal: Minimal) -> None:
         for line in minimal_lines(minimal):
             self.say(f"    {line}")
+        if minimal.story is not None and minimal.verdict is not None and minimal.story.steps:
+            self.say("\n".join(["", *minimal.story.lines(), f"VIOLATED: {minimal.verdict.reason}"]))
 
 
 def _notes(hunt: Hunt) -> list[str]:
@@ -162,7 +178,7 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
     found = counted(len(hunt.findings), "finding") if hunt.findings else "nothing found"
     lines.append(f"{counted(tally.done, 'run')} in {where}: {found}")
     for each in hunt.findings.values():
-        lines.append(f"    {counted(each.runs, 'run')}: {each.kind}\n        {replay(each.first.seed)}")
+        lines.append(f"    {counted(each.runs, 'run')}: {each.kind}\n        {each.replay or replay(each.first.seed)}")
     if hunt.untested:
         first = hunt.untested[0]
         lines.append(f"unknown: {counted(len(hunt.untested), 'run')} tested nothing; seed {first.seed}: {first.reason}")
@@ -176,9 +192,16 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
 
 def _search_lines(hunt: Hunt, *, brief: bool) -> list[str]:
     tally = hunt.statistics
-    lines = [*coverage_lines(tally.coverage, brief=brief), *judged_lines(hunt)]
+    is_aimed = isinstance(hunt, AimedHunt)
+    if is_aimed and hunt.findings and not tally.divergences:
+        return []
+    lines = [] if is_aimed and not tally.coverage.runs_with else coverage_lines(tally.coverage, brief=brief)
+    lines += judged_lines(hunt)
     if hunt.themes:
-        lines.append("themes: " + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common()))
+        lines.append(
+            ("themes of drawn plans: " if is_aimed else "themes: ")
+            + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common())
+        )
     return [*lines, hits_line(tally.strikes), determinism(tally), *(each.sentence() for each in tally.divergences)]
 
 
@@ -228,7 +251,7 @@ def _data(
             "runs": each.runs,
             "seed": each.first.seed,
             "reason": each.first.reason,
-            "replay": options.replay(each.first.seed),
+            "replay": each.replay or options.replay(each.first.seed),
             "shrunk": minimal_data(minimals.get(each.kind)),
         }
         for each in hunt.findings.values()

@@ -18,8 +18,10 @@ from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.run import Run
 from cluster._experiments.history.secret_values import mode_for
 from cluster._experiments.hunt.realizing import for_seed
+from cluster._experiments.report.story.words import Story, story_of
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 
@@ -50,6 +52,8 @@ class Minimal:
     place: Path
     replay: str
     verdict: Verdict | None
+    story: Story | None = None
+    """How added hosts came to the violation."""
 
     @property
     def file(self) -> Path:
@@ -77,20 +81,25 @@ def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal
     """Writes `minimal.yaml` and the folder of its run."""
     failing = shrunk.failing
     file = place / MINIMAL
-    try:
-        make_output_folder(place)
-        replace_file(file, failing.scenario.text.encode(), mode_for(failing.scenario.text))
-    except OSError as error:
-        raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
+    write_scenario(failing.scenario.text, file)
     replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)
     scenario = replace(files.parse(failing.scenario.text, str(file), place), own_images=before.own_images)
-    verdict = None
-    if not shrunk.raised:  # such a run would raise here too, so there is none to record
-        verdict = _write(scenario, failing.seed, failing.schedule, replay, place / _RUN)
-    return Minimal(before, scenario, shrunk, place, replay, verdict)
+    if shrunk.raised:  # such a run would raise here too, so there is none to record
+        return Minimal(before, scenario, shrunk, place, replay, None)
+    run, verdict = _write(scenario, failing.seed, failing.schedule, replay, place / _RUN)
+    story = story_of(run, verdict) if run.meta.added and verdict.outcome == "violated" else None
+    return Minimal(before, scenario, shrunk, place, replay, verdict, story)
 
 
-def _write(scenario: Scenario, seed: int, schedule: str, replay: str, path: Path) -> Verdict:
+def write_scenario(text: str, file: Path) -> None:
+    try:
+        make_output_folder(file.parent)
+        replace_file(file, text.encode(), mode_for(text))
+    except OSError as error:
+        raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
+
+
+def _write(scenario: Scenario, seed: int, schedule: str, replay: str, path: Path) -> tuple[Run, Verdict]:
     began = datetime.now(UTC).isoformat(timespec="seconds")
     scenario, environment = for_seed(scenario, seed), RunEnvironment(replay=replay, started_at=began, schedule=schedule)
     run = simulate(scenario, scenario.seed, environment=environment)
@@ -99,4 +108,4 @@ def _write(scenario: Scenario, seed: int, schedule: str, replay: str, path: Path
         run_directory.create(path, replace(run.meta, complete=False), scenario.text, scenario.place)
     run_directory.write(run, verdict, path)
     run_directory.write_reports(run, verdict, path)
-    return verdict
+    return run, verdict

@@ -10,6 +10,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 from cluster._base.errors import UsageError
@@ -22,11 +23,11 @@ from cluster._experiments.campaign.job import Job
 from cluster._experiments.campaign.pool import Executor, WorkerPool
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.seeds import SHARE, sample
-from cluster._experiments.campaign.shrink import FailingCase, Shrinker
+from cluster._experiments.campaign.shrink import FailingCase, Shrinker, ShrinkResult
 from cluster._experiments.campaign.statistics import CampaignStatistics
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.hunt.realizing import for_seed, scope_of, validate
-from cluster._experiments.hunt.seed_order import order_of
+from cluster._experiments.hunt.seed_order import SeedOrder, order_of
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 
@@ -72,6 +73,8 @@ class HuntOptions:
     until_first: bool = False
     is_count: bool = False
     """Whether `campaign.seeds` only says where the seeds begin and how many there are."""
+    is_aimed: bool = False
+    """Whether the search of `aimed_hunt` plans the runs."""
 
 
 class _Driver(ABC):
@@ -86,13 +89,10 @@ class _Driver(ABC):
 
     def run(self) -> None:
         """Searches, and writes down what has failed. Ctrl-C ends it at any time, and sets `statistics.interrupted`."""
-        scenario, options, searched = self._scenario, self._options, False
+        options, searched = self._options, False
         try:
-            job = scenario_job.job(
-                scenario.text, options.file, self._folder(), options.schedule, own_images=scenario.own_images
-            )
             workers = options.jobs if options.shrink else min(options.jobs, len(options.seeds))
-            executor, self.statistics.workers = open_executor(job, workers, options.on)
+            executor, self.statistics.workers = open_executor(self._job(), workers, options.on)
             with closing(executor):
                 self.campaign.run(executor)
                 searched = True
@@ -107,6 +107,9 @@ class _Driver(ABC):
     @abstractmethod
     def _follow_up(self, executor: Executor) -> None:
         """Keeps and shrinks what a complete search has found."""
+
+    def _job(self) -> Job:
+        return job_of(self._scenario, self._options)
 
     def _folder(self) -> str:
         return str(files.find(self._options.file).absolute().parent)
@@ -163,7 +166,7 @@ class HuntDriver(_Driver):
             remedy += "or play single seeds with `run --world proc --seed N`"
             raise UsageError(error.args[0], place=order.file, remedy=remedy) from None
         seeds = order_of(scenario, order.seeds, "sim", is_count=options.is_count)
-        self.hunt = Hunt(seeds, order.jobs, options.seconds)
+        self.hunt = self._new_hunt(scenario, seeds, options)
         self.hunt.scope, self.hunt.until_first = scope_of(scenario), options.until_first
         super().__init__(scenario, order, self.hunt)
         self.minimals: dict[str, Minimal] = {}
@@ -172,21 +175,39 @@ class HuntDriver(_Driver):
         """Is called with the finding that is about to be shrunk, and its number from 1."""
         self._hunt_options = options
 
+    def _new_hunt(self, scenario: Scenario, seeds: SeedOrder, options: HuntOptions) -> Hunt:
+        return Hunt(seeds, options.campaign.jobs, options.seconds)
+
+    @cached_property
+    def _base(self) -> Path:
+        """The folder of the findings, which is made for the first."""
+        return Path(self._options.out) if self._options.out else self._hunt_options.new_folder()
+
     def _follow_up(self, executor: Executor) -> None:
-        order = self._options
-        if not order.shrink or not self.hunt.findings:
+        if not self._options.shrink:
             return
-        base = Path(order.out) if order.out else self._hunt_options.new_folder()
         for number, finding in enumerate(list(self.hunt.findings.values())[:MOST_SHRUNK], 1):
             self.on_chosen(number, finding)
-            drawn, shrinker = for_seed(self._scenario, finding.first.seed), self._shrinker(executor, finding.first)
-            shrinker.seconds, shrinker.batch = self._hunt_options.shrink_seconds, self.statistics.workers
-            shrunk = shrinker.shrink(FailingCase(drawn, drawn.seed, order.schedule), None)
-            place = base / folder_name(number, finding.kind)
-            self.minimals[finding.kind] = minimal = artifacts.save_minimal(drawn, shrunk, place)
+            before, shrunk, is_interrupted = self._shrink(executor, finding)
+            self.minimals[finding.kind] = minimal = artifacts.save_minimal(before, shrunk, self._place_of(finding))
             self.on_shrunk(minimal)
-            if shrinker.interrupted:
+            if is_interrupted:
                 raise KeyboardInterrupt
+
+    def _place_of(self, finding: Finding) -> Path:
+        return self._base / folder_name(list(self.hunt.findings).index(finding.kind) + 1, finding.kind)
+
+    def _shrink(self, executor: Executor, finding: Finding) -> tuple[Scenario, ShrinkResult, bool]:
+        """Returns the scenario of the finding, its smallest form, and whether Ctrl-C has ended the search for that."""
+        drawn, shrinker = for_seed(self._scenario, finding.first.seed), self._shrinker(executor, finding.first)
+        shrinker.seconds, shrinker.batch = self._hunt_options.shrink_seconds, self.statistics.workers
+        shrunk = shrinker.shrink(FailingCase(drawn, drawn.seed, self._options.schedule), None)
+        return drawn, shrunk, shrinker.interrupted
+
+
+def job_of(scenario: Scenario, options: CampaignOptions) -> Job:
+    folder = str(files.find(options.file).absolute().parent)
+    return scenario_job.job(scenario.text, options.file, folder, options.schedule, own_images=scenario.own_images)
 
 
 def folder_name(number: int, kind: str) -> str:

@@ -31,6 +31,8 @@ class Finding:
     kind: str
     first: Result
     runs: int = 1
+    replay: str = ""
+    """The command that repeats it, if a seed alone does not."""
 
     @property
     def is_about_requests(self) -> bool:
@@ -74,6 +76,8 @@ class Hunt(Campaign):
         """Whether the hunt is no evidence unless some run of each theme that it has tried came to a verdict."""
         self._undecided: dict[str, Result | None] = {}
         """The first run of each theme, or None once any run of it has had a verdict."""
+        self.keep: Callable[[Finding], None] = lambda finding: None
+        """It gets each new finding before `on_finding`, and may give it its `replay`."""
         self.on_finding: Callable[[Finding], None] = lambda finding: None
         self._seconds = seconds
         self._waiting = iter(order)
@@ -127,10 +131,14 @@ class Hunt(Campaign):
             if not seeds:
                 break
             self._put(executor, *map(Task, seeds))
-        if not self._open:  # only now, since a pool of one worker has to start another process for a repetition
-            for result in self._to_repeat:
-                self._repeat(executor, result)
-            self._to_repeat.clear()
+        if not self._open:
+            self._repeat_some(executor)
+
+    def _repeat_some(self, executor: Executor) -> None:
+        """It comes after the search, since a pool of one worker has to start another process for a repetition."""
+        for result in self._to_repeat:
+            self._repeat(executor, result)
+        self._to_repeat.clear()
 
     def _first(self, executor: Executor, result: Result) -> None:
         if self.statistics.done in range(0, _REPEAT_EVERY * _MOST_REPEATED, _REPEAT_EVERY) and result.digest:
@@ -165,4 +173,5 @@ class Hunt(Campaign):
         else:
             self.findings[kind] = Finding(kind, result)
             self.findings = dict(sorted(self.findings.items(), key=lambda each: not each[1].is_about_requests))
+            self.keep(self.findings[kind])
             self.on_finding(self.findings[kind])

@@ -34,7 +34,8 @@ class RunChoices:
         self._listed = dict(zip(scenario.choices, scenario.choice_places, strict=False))
         self._scenario, self._log = scenario, log
         self._numbers: dict[Made, int] = {}
-        self.chooser.on_begin, self.chooser.on_end = self._add_fault, self._end_fault
+        self.chooser.on_begin.append(self._add_fault)
+        self.chooser.on_end = self._end_fault
 
     def heal(self) -> None:
         """Ends the choices. A run that has had its whole time is unknown if one of them did not fit."""
@@ -130,7 +131,11 @@ class RunChoices:
 
 def _arguments(choice: Choice) -> dict[str, Any]:
     """Returns the fields that the action of the same name in a timeline would have, and the moment."""
-    arguments: dict[str, Any] = {"moment": str(choice.at)}
+    arguments: dict[str, Any] = {"moment": str(choice.at), "event": choice.at.event, "host": choice.at.host}
+    if choice.messages is not None:
+        arguments["messages"] = str(choice.messages)
+    if choice.action == choices.TIMEOUT:
+        arguments["by"] = choice.seconds
     kind = choice.at.name if choice.is_of_one_message else choice.messages and choice.messages.kind
     if kind:
         arguments["kinds"] = [kind]

@@ -45,6 +45,11 @@ def _a_while(rng: Random) -> float:
     return round(seconds, 2)
 
 
+def _late(entries: Entries) -> Entries:
+    """Marks a fault that keeps a running host from answering in time. A scenario that trusts timeouts has none."""
+    return lambda rng, stage: [] if "timeouts" in stage.get("nemesis.trust", ()) else entries(rng, stage)
+
+
 def _crash(rng: Random, stage: Stage) -> list[Entry]:
     disk = rng.choice(("synced", "torn"))
     return [{"kill": {"targets": _one(rng, stage), "disk": disk}, "for": _a_while(rng)}]
@@ -119,14 +124,16 @@ _FAULTS = {
     "crash-after-sending": Fault("A host crashes right after one of its next messages.", _crash_after_sending),
     "stop": Fault("A host crashes, and stays down until all faults are healed.", _for_good(_crash)),
     "stop-after-sending": Fault("The same happens right after one of its messages.", _for_good(_crash_after_sending)),
-    "freeze": Fault("A host stands still, and goes on without knowing it.", _pause),
-    "cut-off": Fault("A host is cut off from all others.", _isolate),
-    "one-way": Fault("A host can only send, or only receive.", _one_way),
-    "split": Fault("The machines of all added hosts are divided into sides.", _split),
-    "lose": Fault("Some messages are lost.", _on_links("loss", lambda rng: {"probability": rng.choice((0.1, 0.4))})),
+    "freeze": Fault("A host stands still, and goes on without knowing it.", _late(_pause)),
+    "cut-off": Fault("A host is cut off from all others.", _late(_isolate)),
+    "one-way": Fault("A host can only send, or only receive.", _late(_one_way)),
+    "split": Fault("The machines of all added hosts are divided into sides.", _late(_split)),
+    "lose": Fault(
+        "Some messages are lost.", _late(_on_links("loss", lambda rng: {"probability": rng.choice((0.1, 0.4))}))
+    ),
     "slow": Fault(
         "Messages are late, and are overtaken when that ends.",
-        _on_links("delay", lambda rng: {"by": rng.choice((0.05, 0.3, 1.5))}),
+        _late(_on_links("delay", lambda rng: {"by": rng.choice((0.05, 0.3, 1.5))})),
     ),
     "repeat": Fault(
         "Some messages arrive twice, the copy later.",
@@ -134,7 +141,7 @@ _FAULTS = {
     ),
     "overtake": Fault(
         "Messages overtake each other.",
-        _on_links("reorder", lambda rng: {"probability": 0.5, "window": rng.choice((0.05, 1.0))}),
+        _late(_on_links("reorder", lambda rng: {"probability": 0.5, "window": rng.choice((0.05, 1.0))})),
     ),
     "clock-jump": Fault("A machine's wall clock is set wrong.", _clock_jump),
     "clock-drift": Fault("A machine's clocks and timers run too fast or too slow.", _clock_drift),

@@ -195,13 +195,20 @@ def end_of(catalogue: Catalogue, stage: Stage, move: Move) -> float:
     return round(max([move.at + (seconds(stage) if callable(seconds) else seconds), *ends]), 3)
 
 
+def allowed_themes(scenario: Scenario) -> list[str]:
+    """Returns the themes that the file names, or else the default ones. Clocks that it does not trust add theirs."""
+    catalogue, fields = catalogue_of(scenario), scenario.nemesis.fields if scenario.nemesis else {}
+    named = {*fields.get("themes", catalogue.default_themes)}
+    if "clocks" not in fields.get("trust", ("clocks",)):
+        named.add("clocks")
+    return [name for name in catalogue.themes if name in named]
+
+
 def _themes_in_order(scenario: Scenario, catalogue: Catalogue, rng: Random) -> list[str]:
     """Returns the themes that the file allows, in a random order in which those with larger shares tend to be first."""
-    fields = scenario.nemesis.fields if scenario.nemesis else {}
     _check_names(scenario, "themes", f"a {catalogue.name} has no theme", list(catalogue.themes))
     _check_names(scenario, "without", f"a {catalogue.name} has no fault or action", [*catalogue.faults, *ACTIONS])
-    allowed = [name for name in catalogue.themes if name in fields.get("themes", catalogue.default_themes)]
-    return sorted(allowed, key=lambda name: rng.expovariate(catalogue.themes[name].share))
+    return sorted(allowed_themes(scenario), key=lambda name: rng.expovariate(catalogue.themes[name].share))
 
 
 def _theme_in_turn(catalogue: Catalogue, allowed: Sequence[str], seed: int) -> str:

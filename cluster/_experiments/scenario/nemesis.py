@@ -32,7 +32,7 @@ def read(whole: YamlPart, reading: ParseContext) -> Nemesis:
     cluster = whole.fields()["cluster"].fields() if "cluster" in whole.fields() else {}
     for name in cluster.keys() & {"members", "only", "workers"} if found.get("federation") else ():
         reading.problems.add(given["federation"], f"the members are drawn, and `cluster` has `{name}`", "leave out one")
-    _check_added_hosts(given, cluster, reading)
+    _check_added_hosts(found, given, cluster, reading)
     _check_fault_model(found, given, cluster, reading)
     stated = set(_paths(whole))
     # Targets were held against the default number of masters, and might not exist among fewer.
@@ -46,11 +46,17 @@ def _may_name_masters(reading: ParseContext) -> bool:
     return bool(reading.targets) or any(c.subject in _OF_MASTERS or c.predicate == "members" for c in conditions)
 
 
-def _check_added_hosts(given: Mapping[str, YamlPart], cluster: Mapping[str, YamlPart], reading: ParseContext) -> None:
+def _check_added_hosts(
+    found: Mapping[str, Any], given: Mapping[str, YamlPart], cluster: Mapping[str, YamlPart], reading: ParseContext
+) -> None:
     if "add" not in cluster:
-        if "hosts" in given:
-            reading.problems.add(given["hosts"], "no hosts are added", "leave it out, or give `cluster` an `add`")
+        for name in sorted(given.keys() & {"hosts", "trust"}):
+            reading.problems.add(given[name], "no hosts are added", "leave it out, or give `cluster` an `add`")
         return
+    if "clocks" in found.get("trust", ()) and "clocks" in found.get("themes", ()):
+        reading.problems.add(
+            given["trust"], "the theme `clocks` sets clocks wrong", "leave `clocks` out of one of the two"
+        )
     for name in sorted(given.keys() & {*FAULT_MODEL, "federation"}):
         reading.problems.add(given[name], "with `cluster.add`, the faults are drawn for those hosts", "leave it out")
 

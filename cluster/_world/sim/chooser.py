@@ -87,7 +87,9 @@ class Chooser:
         """The number of moments so far, by the first four fields of a `Moment`."""
         self.states = ShownStates()
         self.policy: Policy | None = None
-        self.on_begin: Callable[[Made], None] = lambda made: None
+        self.listed_now = 0
+        """While the policy is asked, this is the number of listed choices that are about to be made too."""
+        self.on_begin: list[Callable[[Made], None]] = []
         self.on_end: Callable[[Made], None] = lambda made: None
         self._network, self._loop, self._context = world.network, world.loop, copy_context()
         self._due: dict[Moment, list[Choice]] = {}
@@ -166,6 +168,7 @@ class Chooser:
 
     def _choices_at(self, moment: Moment, detail: Any) -> Sequence[Choice]:
         listed = self._due.pop(moment, ())
+        self.listed_now = len(listed)
         return listed if self.policy is None else (*listed, *self.policy(moment, detail))
 
     def _pass(self, moment: Moment, detail: Any = None) -> None:
@@ -178,7 +181,8 @@ class Chooser:
         made = Made(choice, f"c{len(self.made) + 1}", self._loop.now)
         self.made.append(made)
         self.in_force.append(made)
-        self.on_begin(made)
+        for callback in self.on_begin:
+            callback(made)
         if _is_before_sending(choice):
             self._on_messages.append(made)
         else:

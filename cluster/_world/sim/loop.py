@@ -109,11 +109,10 @@ def advance_clock(loop: SimLoop, owner: Owner, seconds: float) -> None:
     _set_clock(loop, owner, owner.rate, owner.offset + seconds)
 
 
-def next_timer(loop: SimLoop, owner: Owner) -> float:
-    """Returns the seconds on the owner's clock until its next timer, or 0 if it has none."""
+def timers_of(loop: SimLoop, owner: Owner) -> list[float]:
+    """Returns the seconds on the owner's clock until each of its timers."""
     own = [item for _, _, item in loop.heap if type(item) is SimHandle and item.owner is owner]
-    left = [(handle.due - loop.now) * owner.rate for handle in own if not handle.is_cancelled]
-    return float(min(left, default=0.0))
+    return [(handle.due - loop.now) * owner.rate for handle in own if not handle.is_cancelled]
 
 
 def _set_clock(loop: SimLoop, owner: Owner, rate: float, offset: float) -> None:

@@ -1,0 +1,52 @@
+"""Says what an aimed hunt has covered and what it has never reached, in words and as JSON."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Sequence
+from typing import Any
+
+from cluster._experiments.campaign.aimed_hunt import AimedHunt
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.scenario.added import added_hosts_of
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.search.moves import MOVES
+from cluster._experiments.search.unreached import unreached
+
+_MOST_LISTED = 12
+
+
+def coverage_data(hunt: AimedHunt, scenario: Scenario) -> dict[str, Any]:
+    planner = hunt.planner
+    faults = dict.fromkeys(fault for move in MOVES.values() for fault in move.faults)
+    return {
+        "runs": planner.runs,
+        "states": len(planner.corpus),
+        "lastNewState": planner.last_news,
+        "struck": sorted(set(map(str, planner.struck))),
+        "neverStruck": planner.unstruck(),
+        "neverReached": unreached((hosts.file for hosts in added_hosts_of(scenario).values()), planner.labels),
+        "leftOut": [fault for fault in faults if fault not in planner.assumptions.faults],
+        "falseAlarms": hunt.false_alarms,
+    }
+
+
+def coverage_lines(data: dict[str, Any]) -> list[str]:
+    kinds = len(data["struck"]) + len(data["neverStruck"])
+    states = counted(data["states"], "abstract state")
+    lines = [
+        f"covered: {states}, of which the last came in aimed run {data['lastNewState']:,} of {data['runs']:,}",
+        f"struck at {len(data['struck'])} of {counted(kinds, 'kind')} of messages, decisions, changes and syncs",
+        *_listed("never struck", data["neverStruck"]),
+        *_listed("never reached", data["neverReached"]),
+        *_listed("faults that `nemesis` leaves out", data["leftOut"]),
+    ]
+    if data["falseAlarms"]:
+        lines.append(f"{counted(data['falseAlarms'], 'short run')} failed, and held when repeated with the whole time")
+    return lines
+
+
+def _listed(title: str, names: Sequence[str]) -> list[str]:
+    more = f" and {len(names) - _MOST_LISTED} more" if len(names) > _MOST_LISTED else ""
+    text = f"{title}: {', '.join(names[:_MOST_LISTED])}{more}"
+    return textwrap.wrap(text, 120, subsequent_indent="    ", break_on_hyphens=False) if names else []

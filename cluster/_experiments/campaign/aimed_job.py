@@ -1,0 +1,113 @@
+"""The job of an aimed hunt: it makes one attempt of the search, or plays the drawn plan of a seed."""
+
+from __future__ import annotations
+
+import math
+import pickle
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+from cluster._experiments.campaign import scenario_job
+from cluster._experiments.campaign.job import Job, SeedFunction, Task
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.context import RunEnvironment
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.host_states import ending_rule
+from cluster._experiments.history.run import Run
+from cluster._experiments.hunt.drawing import SAMPLES, draw_in_theme
+from cluster._experiments.hunt.realizing import realize
+from cluster._experiments.report.story.selection import select
+from cluster._experiments.report.story.steps import Steps
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.search.assumptions import Assumptions, assumptions_of, own_themes
+from cluster._experiments.search.attempts import Attempt, Trace
+from cluster._experiments.search.steering import Steering
+from cluster._world.choices import Choice
+from cluster._world.journal import Record
+
+TARGET = "cluster._experiments.campaign.aimed_job:prepare"
+_ATTEMPT = "attempt"
+
+
+def task_of(job: Job, number: int, attempt: Attempt) -> Task:
+    """An aimed hunt runs only in the worker processes of this machine, so its values travel pickled."""
+    return Task(number, variant={**job.arguments, _ATTEMPT: pickle.dumps(attempt)})
+
+
+def is_attempt(task: Task) -> bool:
+    return task.variant is not None and _ATTEMPT in task.variant
+
+
+def trace_of(result: Result) -> Trace | None:
+    """Returns None for a run that has raised an exception in Capstan itself, or whose worker has died."""
+    trace: Trace | None = pickle.loads(result.parcel) if result.parcel else None
+    return trace
+
+
+def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
+    if _ATTEMPT not in arguments:
+        return scenario_job.prepare(arguments)
+    scenario, assumptions = _read(arguments["text"], arguments["place"], arguments["folder"], tuple(arguments["own"]))
+
+    def runs(number: int, records: bool) -> tuple[Result, Sequence[Record]]:
+        result, trace = make_attempt(scenario, assumptions, pickle.loads(arguments[_ATTEMPT]))
+        return replace(result, parcel=pickle.dumps(trace)), ()
+
+    return runs
+
+
+@lru_cache(maxsize=1)
+def _read(text: str, place: str, folder: str, own_images: tuple[str, ...]) -> tuple[Scenario, Assumptions]:
+    scenario = replace(files.parse(text, place, Path(folder)), own_images=own_images)
+    return without_nemesis(scenario), assumptions_of(scenario)
+
+
+def without_nemesis(scenario: Scenario) -> Scenario:
+    """Returns the scenario to which the search adds its choices. It has the checks that a drawn plan would have."""
+    assert scenario.nemesis is not None
+    checks = scenario.checks
+    if scenario.nemesis.fields.get("addChecks", not checks):
+        plans = (draw_in_theme(scenario, name, seed) for seed in range(SAMPLES) for name in own_themes(scenario))
+        checks = realize(scenario, next(filter(None, plans))).checks
+    return replace(scenario, nemesis=None, checks=checks, controls=(), states_settle=True)
+
+
+def with_choices(scenario: Scenario, seed: int, choices: Sequence[Choice], duration: float, settle: float) -> Scenario:
+    return replace(scenario, seed=seed, choices=tuple(choices), seconds=duration, settle=settle)
+
+
+def make_attempt(scenario: Scenario, assumptions: Assumptions, attempt: Attempt) -> tuple[Result, Trace]:
+    """An attempt is short, and a check may fail only because the hosts have had too little time. So a violation counts
+    only if a scenario with the same choices and the whole time has it too. That also proves that it repeats."""
+    steering = Steering(attempt, assumptions)
+    played = with_choices(scenario, attempt.seed, attempt.choices, attempt.duration, attempt.settle)
+    run = simulate(played, attempt.seed, environment=RunEnvironment(steer=steering.attach))
+    verdict, trace = evaluate(run, scenario.checks), steering.trace()
+    result = scenario_job.summarize_run(run, verdict)
+    if not result.findings:
+        return result, trace
+    duration = max(attempt.duration, assumptions.duration)
+    whole = with_choices(scenario, attempt.seed, trace.choices, duration, assumptions.settle)
+    is_same_run = ending_rule(run) is not None and not attempt.tactics and _end_of(run, verdict) <= attempt.duration
+    if not is_same_run:
+        run = simulate(whole, attempt.seed)
+        verdict = evaluate(run, scenario.checks)
+        result = scenario_job.summarize_run(run, verdict)
+    if not result.findings:
+        return result, trace._replace(false_alarm=True)
+    steps = max(1, len(select(run, verdict, Steps(run)))) if attempt.counts_steps else 0
+    return result, trace._replace(duration=duration, settle=assumptions.settle, end=_end_of(run, verdict), steps=steps)
+
+
+def _end_of(run: Run, verdict: Verdict) -> float:
+    """Returns the time of a violation that one step has shown, from the start of the timeline, or else infinity."""
+    ending = ending_rule(run) or verdict.failed_event
+    if ending is None:
+        return math.inf
+    return ending.time - run.meta.phases.get("timeline", (0.0, 0.0))[0]

@@ -1,0 +1,163 @@
+"""Divides the journal of a simulated run into *steps*: what one host did after a message, a timer or its start.
+
+The journal does not say which message a program was handling. So a step begins when a message arrives, and has all
+that the host does until its next step. A handler may wait for its disk before it answers. Therefore a message that
+arrives before the step has done anything joins that step, and so does whatever follows within a few milliseconds.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from dataclasses import dataclass, field
+from operator import attrgetter
+from typing import Any
+
+from cluster._experiments.history.run import InjectedFault, Run
+from cluster._world.decisions import own_words
+from cluster._world.decisions.values import DECISION
+from cluster._world.journal import DELIVER, DROP, SEND, Record
+from cluster._world.shown_states import STATE, UP, ShownStates, State
+
+_SAME_STEP = 0.003
+"""Seconds after a host's last event within which the next one belongs to the same step. A few syncs fit into them."""
+_ENDS = ("crash", "exit")
+
+
+@dataclass(slots=True, eq=False)
+class Sent:
+    """One message. `step` has sent it, unless its sender is none of the user's hosts."""
+
+    time: float
+    sender: str
+    receiver: str
+    kind: str
+    id: int
+    step: Step | None
+    is_lost: bool = False
+    arrivals: int = 0
+
+
+@dataclass(slots=True, eq=False)
+class Step:
+    """`changes` maps each name to its value before and after the step. `before` has all hosts' states before it."""
+
+    number: int
+    time: float
+    host: str
+    before: dict[str, State]
+    last_time: float
+    is_start: bool = False
+    has_ended: bool = False
+    received: list[Sent] = field(default_factory=list)
+    has_late_message: bool = False
+    """Whether a message has taken unusually long, or has arrived for the second time."""
+    changes: dict[str, tuple[Any, Any]] = field(default_factory=dict)
+    notes: list[Record] = field(default_factory=list)
+    decisions: list[Record] = field(default_factory=list)
+    sent: list[Sent] = field(default_factory=list)
+    faults: list[InjectedFault] = field(default_factory=list)
+
+    @property
+    def is_eventful(self) -> bool:
+        return bool(self.changes or self.decisions)
+
+    @property
+    def has_acted(self) -> bool:
+        return self.is_eventful or bool(self.sent)
+
+
+class Steps:
+    """The steps of a run's added hosts in their order. A fault that no step has set off is a step without a host."""
+
+    def __init__(self, run: Run) -> None:
+        self.all: list[Step] = []
+        self.states = ShownStates()
+        self._kinds = run.meta.added
+        self._messages: dict[tuple[str, int], Sent] = {}
+        self._by_host: dict[str, list[Step]] = {}
+        for record in run.records:
+            self._read(record)
+        for fault in run.strikes:
+            if fault.proof == "confirmed":
+                self._place(fault)
+        self.all.sort(key=attrgetter("time", "number"))
+
+    def at(self, host: str, time: float) -> Step | None:
+        """Returns the last step that the host has begun until then."""
+        own = self._by_host.get(host, [])
+        index = bisect_right(own, time, key=attrgetter("time"))
+        return own[index - 1] if index else None
+
+    def _read(self, record: Record) -> None:
+        time, _, host, _, event = record[:5]
+        is_own = host.rpartition("-")[0] in self._kinds
+        if event == SEND:
+            step = self._continue(record) if is_own else None
+            sent = self._messages[host, record[7]] = Sent(time, host, record[6], record[5], record[7], step)
+            if step is not None:
+                step.sent.append(sent)
+        elif event == DROP:
+            for sender in (host, record[6]):  # either end may have recorded it
+                if (lost := self._messages.get((sender, record[7]))) and lost.kind == record[5]:
+                    lost.is_lost = not lost.arrivals
+                    break
+        elif is_own and event == DELIVER:
+            self._receive(record)
+        elif is_own:
+            self._note(record)
+
+    def _receive(self, record: Record) -> None:
+        time, host = record[0], record[2]
+        step = self._current(host, time)
+        if step is None or step.has_acted:
+            step = self._begin(host, time)
+        if sent := self._messages.get((record[6], record[8])):
+            sent.arrivals, sent.is_lost = sent.arrivals + 1, False
+            step.received.append(sent)
+            step.has_late_message |= sent.arrivals > 1 or time - sent.time > _SAME_STEP
+
+    def _note(self, record: Record) -> None:
+        time, _, host, _, event, data = record[:6]
+        if event == "boot":
+            self._begin(host, time).is_start = True
+        elif event == DECISION and data["rule"].startswith(own_words.PREFIX):
+            self._continue(record).decisions.append(record)
+        elif event in _ENDS and (last := self.at(host, time)):
+            last.has_ended = True
+            last.notes.append(record)
+        step = self._continue(record) if event == STATE else None
+        changes = self.states.apply(record)
+        if step is None:
+            return
+        step.notes.append(record)
+        for name, (old, new) in changes.items():
+            first = step.changes.pop(name, (old,))[0]
+            if name != UP and first != new:
+                step.changes[name] = first, new
+
+    def _current(self, host: str, time: float) -> Step | None:
+        last = self._by_host[host][-1] if host in self._by_host else None
+        if last is None or last.has_ended or time - last.last_time > _SAME_STEP:
+            return None
+        return last
+
+    def _continue(self, record: Record) -> Step:
+        time, host = record[0], record[2]
+        step = self._current(host, time) or self._begin(host, time)
+        step.last_time = time
+        return step
+
+    def _begin(self, host: str, time: float) -> Step:
+        step = Step(len(self.all), time, host, dict(self.states.latest), time)
+        self.all.append(step)
+        self._by_host.setdefault(host, []).append(step)
+        return step
+
+    def _place(self, fault: InjectedFault) -> None:
+        """A choice belongs to the step in which its moment lies."""
+        step = self.at(str(fault.args.get("host")), fault.since)
+        if step is None or fault.since - step.last_time > _SAME_STEP:
+            later = next((each for each in self.all if each.time > fault.since), None)
+            step = Step(len(self.all), fault.since, "", later.before if later else self.states.latest, fault.since)
+            self.all.append(step)
+        step.faults.append(fault)

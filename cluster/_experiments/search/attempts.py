@@ -1,0 +1,82 @@
+"""What the search sends to a run, and what comes back. Times count from the start of the timeline."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from cluster._experiments.search.labels import Label
+from cluster._experiments.search.moves import Tactic
+from cluster._world.choices import Choice
+
+Cell = tuple[int, int]
+"""An abstract state: the number of the values that it looks at, and that of how they stand."""
+
+
+class Attempt(NamedTuple):
+    """One run with the world's `seed`. It makes the `choices`, and has `duration` and `settle` as a scenario has.
+
+    Its `tactics` may add up to `most` choices, from the moment with the number `position` on, and between the times
+    `since` and `until`. The `opening` is made at that very moment, whatever its label. With `in_turn`, each tactic
+    waits until the one before it has struck. `patience` is about the seconds for which the hosts wait for each other,
+    and `routine` has the labels that go on while nothing is wrong."""
+
+    seed: int
+    duration: float
+    settle: float
+    choices: tuple[Choice, ...] = ()
+    tactics: tuple[Tactic, ...] = ()
+    opening: Tactic | None = None
+    in_turn: bool = False
+    most: int = 0
+    position: int = 0
+    since: float = 0.0
+    until: float = 0.0
+    patience: float = 1.0
+    routine: frozenset[Label] = frozenset()
+    draw: int = 0
+    """The seed of the tactics' own chance."""
+    counts_steps: bool = False
+
+
+class Taken(NamedTuple):
+    """A choice that has hit something, with the number and the label of its moment."""
+
+    choice: Choice
+    position: int
+    label: Label | None
+    since: float
+    until: float
+    tactic: Tactic | None
+
+
+class Sightings(NamedTuple):
+    """How often a label has occurred in a run, and when."""
+
+    times: int
+    first: float
+    last: float
+
+
+class Trace(NamedTuple):
+    """What an attempt has done and seen. `cells` has the number and the time of the moment that first reached each.
+
+    `timers` are the lengths of the longest timers that were seen, and `reaction` is the time after the first choice
+    at which another host did something that is no routine. A violation that a longer run does not have is a
+    `false_alarm`. Any other has the `duration` and the `settle` of its scenario, its `end`, and perhaps its `steps`."""
+
+    seed: int
+    taken: tuple[Taken, ...]
+    labels: Mapping[Label, Sightings]
+    cells: Mapping[Cell, tuple[int, float]]
+    timers: tuple[float, ...]
+    reaction: float | None
+    duration: float = 0.0
+    settle: float = 0.0
+    end: float = 0.0
+    steps: int = 0
+    false_alarm: bool = False
+
+    @property
+    def choices(self) -> tuple[Choice, ...]:
+        return tuple(each.choice for each in self.taken)

@@ -1,0 +1,144 @@
+"""The moves of the search, and how a tactic becomes a choice at a moment."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from random import Random
+from typing import Literal, NamedTuple
+
+from cluster._experiments.search.assumptions import CRASH_ALL, Assumptions
+from cluster._experiments.search.labels import Label, kind_of
+from cluster._world import choices
+from cluster._world.choices import Choice, Messages, Moment
+
+Target = Literal["self", "receiver", "other"]
+Length = Literal["instant", "brief", "long", "reaction", "next"]
+"""A choice ends at once, well before a timeout, after one, when other hosts have reacted, or at the next choice."""
+
+
+class Tactic(NamedTuple):
+    """Makes a move at the moments of a `label`, each time with this `chance`, and at most `uses` times."""
+
+    label: Label
+    move: str
+    target: Target
+    length: Length
+    chance: float = 1.0
+    uses: int = 1
+
+
+class Scene(NamedTuple):
+    """A move is made `at` a moment. `target` may be struck, and `other` is a further host."""
+
+    at: Moment
+    target: str
+    other: str
+    assumptions: Assumptions
+    rng: Random
+
+
+class Move(NamedTuple):
+    """It is allowed if any of the `faults` is. With `of_message` it needs a message between hosts as its moment."""
+
+    faults: tuple[str, ...]
+    weight: float
+    choose: Callable[[Scene], Choice]
+    of_message: bool = False
+
+
+def _on_target(action: str) -> Callable[[Scene], Choice]:
+    return lambda scene: Choice(action, scene.at, hosts=(scene.target,))
+
+
+def _crash(scene: Scene) -> Choice:
+    may_lose = not scene.assumptions.faults.isdisjoint(("crash", "stop"))
+    disk = scene.rng.choice(("synced", "synced", "keep", "torn")) if may_lose else "keep"
+    return Choice(choices.KILL, scene.at, hosts=(scene.target,), disk=disk)
+
+
+def _crash_all(scene: Scene) -> Choice:
+    return Choice(choices.KILL, scene.at, hosts=scene.assumptions.struck, disk="synced")
+
+
+def _split(scene: Scene) -> Choice:
+    """One host always stays on the other side."""
+    others = [name for name in scene.assumptions.hosts if name not in (scene.target, scene.other)]
+    beside = [name for name in others if scene.rng.random() < 0.4]
+    return Choice(choices.ISOLATE, scene.at, hosts=(scene.target, *beside))
+
+
+def _cut_link(scene: Scene) -> Choice:
+    ends = (scene.target, scene.other)
+    return Choice(choices.LOSS, scene.at, messages=Messages("", ends, ends))
+
+
+def _one_way(action: str) -> Callable[[Scene], Choice]:
+    def choose(scene: Scene) -> Choice:
+        target, other = (scene.target,), (scene.other,)
+        senders, receivers = scene.rng.choice(((target, ()), ((), target), (target, other), (other, target)))
+        return Choice(action, scene.at, messages=Messages("", senders, receivers))
+
+    return choose
+
+
+def _this_message(action: str) -> Callable[[Scene], Choice]:
+    return lambda scene: Choice(action, scene.at)
+
+
+def _this_kind(action: str) -> Callable[[Scene], Choice]:
+    """Each selection has a host that may be struck at one end of all its links."""
+
+    def choose(scene: Scene) -> Choice:
+        at, struck = scene.at, scene.assumptions.struck
+        selections = [Messages(at.name, (at.host,), (at.to,))]
+        if at.host in struck:
+            alike = tuple(name for name in struck if kind_of(name) == kind_of(at.host))
+            selections += [Messages(at.name, (at.host,)), Messages(at.name, alike)]
+        if at.to in struck:
+            selections.append(Messages(at.name, (), (at.to,)))
+        return Choice(action, at, messages=scene.rng.choice(selections))
+
+    return choose
+
+
+STOP, CRASH, HURRY = "stop", "crash", "hurry"
+_IN_ORDER, _OUT_OF_ORDER = ("freeze", "slow"), ("slow", "overtake")
+"""Hosts that may stand still have to expect late messages too, but not overtaken ones."""
+MOVES: Mapping[str, Move] = {
+    CRASH: Move(("crash", "crash-after-sending"), 5.0, _crash),
+    CRASH_ALL: Move((CRASH_ALL,), 0.7, _crash_all),
+    STOP: Move(("stop", "stop-after-sending"), 5.0, _crash),
+    "pause": Move(("freeze",), 1.2, _on_target(choices.PAUSE)),
+    "isolate": Move(("cut-off",), 4.0, _on_target(choices.ISOLATE)),
+    "split": Move(("split",), 1.0, _split),
+    "cut-link": Move(("split",), 1.0, _cut_link),
+    "one-way": Move(("one-way",), 1.5, _one_way(choices.LOSS)),
+    "lose": Move(("lose",), 1.0, _this_message(choices.LOSS), of_message=True),
+    "lose-kind": Move(("lose",), 1.2, _this_kind(choices.LOSS), of_message=True),
+    "delay": Move(_IN_ORDER, 1.0, _this_message(choices.DELAY), of_message=True),
+    "delay-host": Move(_IN_ORDER, 1.0, _one_way(choices.DELAY)),
+    "reorder": Move(_OUT_OF_ORDER, 2.0, _this_message(choices.REORDER), of_message=True),
+    "reorder-kind": Move(_OUT_OF_ORDER, 1.2, _this_kind(choices.REORDER), of_message=True),
+    "repeat": Move(("repeat",), 1.2, _this_message(choices.DUPLICATE), of_message=True),
+    "repeat-kind": Move(("repeat",), 0.8, _this_kind(choices.DUPLICATE), of_message=True),
+    HURRY: Move(("clock-jump", "clock-drift"), 4.0, _on_target(choices.TIMEOUT)),
+}
+
+
+def allowed_moves(assumptions: Assumptions) -> list[str]:
+    return [name for name, move in MOVES.items() if not assumptions.faults.isdisjoint(move.faults)]
+
+
+def choice_at(moment: Moment, tactic: Tactic, assumptions: Assumptions, rng: Random) -> Choice | None:
+    """Returns the tactic's choice without its length, or None if the move does not fit this moment."""
+    move, struck = MOVES[tactic.move], assumptions.struck
+    if move.of_message:
+        is_between_hosts = moment.to not in ("", moment.host)
+        if not is_between_hosts or (moment.host not in struck and moment.to not in struck):
+            return None
+    preferred = {"self": (moment.host, moment.to), "receiver": (moment.to,), "other": ()}[tactic.target]
+    bystanders = [name for name in struck if name != moment.host] or struck
+    target = next((name for name in preferred if name in struck), None) or rng.choice(bystanders)
+    ends = [name for name in (moment.host, moment.to) if name != target and name in assumptions.hosts]
+    others = ends or [name for name in assumptions.hosts if name != target] or [target]
+    return move.choose(Scene(moment, target, rng.choice(others), assumptions, rng))

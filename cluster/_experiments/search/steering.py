@@ -1,0 +1,239 @@
+"""Follows one attempt from moment to moment: strikes by its tactics, and notes the labels and cells that it reaches."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping
+from random import Random
+from typing import Any
+
+from cluster._experiments.execution.run_log import RunLog
+from cluster._experiments.search import moves
+from cluster._experiments.search.abstraction import Abstraction, number_of
+from cluster._experiments.search.assumptions import Assumptions
+from cluster._experiments.search.attempts import Attempt, Cell, Sightings, Taken, Trace
+from cluster._experiments.search.labels import Label, kind_of, label_of
+from cluster._experiments.search.moves import Length, Tactic
+from cluster._world import choices
+from cluster._world.choices import CHANGE, DECISION, MESSAGE, UNTIL_HEALING, Choice, Moment
+from cluster._world.sim.chooser import Chooser, Made
+from cluster._world.sim.loop import timers_of
+from cluster._world.wire import unpack
+
+_MOST_LABELS, _MOST_CELLS = 300, 3000
+"""A run notes no more of these, so that a program with countless kinds of messages fills no memory."""
+_LONGEST_WAIT = 4
+"""A choice that waits for a reaction or for the next choice ends after so many times the patience."""
+_TIMER_LOOKS = 16
+"""A calm run looks at the hosts' timers at every so many moments."""
+_LAST_EVENT = "last event"
+"""This is a column of each host that is no name of a shown value, because it has a space."""
+
+
+class Steering:
+    """`attach` is a run's `steer`."""
+
+    def __init__(self, attempt: Attempt, assumptions: Assumptions) -> None:
+        self._attempt, self._assumptions = attempt, assumptions
+        self._rng = Random(attempt.draw)
+        self._kinds = {kind_of(name) for name in assumptions.hosts}
+        self._abstraction = Abstraction(sorted(assumptions.hosts, key=lambda name: name not in assumptions.struck))
+        self._position = 0
+        self._label: Label | None = None
+        self._began: float | None = None
+        self._labels: dict[Label, list[Any]] = {}
+        self._cells: dict[Cell, tuple[int, float]] = {}
+        self._said: dict[tuple[str, str], Any] = {}
+        """The last number that each host has sent or decided under each name."""
+        self._timers: set[float] = set()
+        self._reaction: float | None = None
+        self._left = [tactic.uses for tactic in attempt.tactics]
+        self._added = 0
+        self._has_resumed = False
+        self._tactic: Tactic | None = None
+        """The tactic whose choice is being made."""
+        self._origins: dict[Made, tuple[int, Label | None, Tactic | None]] = {}
+        self._until_reactions: dict[Made, int] = {}
+        self._until_next: list[Made] = []
+
+    def attach(self, chooser: Chooser, log: RunLog) -> None:
+        self._chooser, self._log = chooser, log
+        chooser.policy = self._at
+        chooser.on_begin.append(self._follow)
+
+    def trace(self) -> Trace:
+        """Returns what the run has done and seen, once it is over."""
+        began, taken = self._began or 0.0, []
+        for made, (position, label, tactic) in self._origins.items():
+            until = math.inf if made.until is None else made.until - began
+            if made.hits:
+                taken.append(Taken(made.choice, position, label, made.since - began, until, tactic))
+        labels = {label: Sightings(*seen) for label, seen in self._labels.items()}
+        timers = tuple(sorted(self._timers))
+        return Trace(self._attempt.seed, tuple(taken), labels, self._cells, timers, self._reaction)
+
+    # ── looking ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _at(self, moment: Moment, detail: Any) -> Iterable[Choice]:
+        self._tactic = self._label = None
+        if kind_of(moment.host) not in self._kinds:
+            return ()
+        self._position += 1
+        if self._began is None and self._log.counting:
+            self._began = self._log.phases["timeline"][0]
+        now = self._now()
+        if moment.event == MESSAGE:
+            detail = unpack(detail)
+        label = self._label = label_of(moment, detail)
+        self._count(label, now)
+        self._abstract(moment, label, detail, now)
+        attempt = self._attempt
+        if not attempt.tactics and not attempt.choices and not self._position % _TIMER_LOOKS:
+            self._look_at_timers()
+        if self._began is None or self._position < attempt.position or now < attempt.since:
+            return ()
+        if label not in attempt.routine:
+            self._react(moment, now)
+        choice = self._strike(moment, label, now) if self._added < attempt.most and now <= attempt.until else None
+        return () if choice is None else (choice,)
+
+    def _now(self) -> float:
+        return 0.0 if self._began is None else self._log.now() - self._began
+
+    def _count(self, label: Label, now: float) -> None:
+        if seen := self._labels.get(label):
+            seen[0], seen[2] = seen[0] + 1, now
+        elif len(self._labels) < _MOST_LABELS:
+            self._labels[label] = [1, now, now]
+
+    def _abstract(self, moment: Moment, label: Label, detail: Any, now: float) -> None:
+        """The numbers in a host's messages and decisions stand in for a state that it does not show."""
+        host = moment.host
+        if moment.event == CHANGE:
+            self._update(host, moment.name, detail, now)
+            return
+        if label not in self._attempt.routine:
+            self._update(host, _LAST_EVENT, _as_word(label), now)
+        if moment.event not in (MESSAGE, DECISION) or self._chooser.states.latest or not isinstance(detail, Mapping):
+            return
+        for name, value in detail.items():
+            if type(value) is int and self._said.get((host, name)) != value:
+                self._said[host, name] = value
+                self._update(host, str(name), value, now)
+
+    def _update(self, host: str, name: str, value: Any, now: float) -> None:
+        for cell in self._abstraction.update(host, name, value):
+            if cell not in self._cells and len(self._cells) < _MOST_CELLS:
+                self._cells[cell] = self._position, now
+
+    def _look_at_timers(self) -> None:
+        world = self._chooser.world
+        for name in self._assumptions.hosts:
+            host = world.network.hosts.get(name)
+            if host is not None and host.boot is not None:
+                self._timers.update(round(seconds, 2) for seconds in timers_of(world.loop, host.boot))
+
+    # ── striking ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _strike(self, moment: Moment, label: Label, now: float) -> Choice | None:
+        attempt = self._attempt
+        if not self._has_resumed:
+            self._has_resumed = True
+            self._take_over()
+            if attempt.opening is not None and (choice := self._choose(moment, attempt.opening, now)):
+                return choice
+        for number, tactic in enumerate(attempt.tactics):
+            if not self._left[number]:
+                continue
+            is_due = tactic.label == label and self._rng.random() < tactic.chance
+            if is_due and (choice := self._choose(moment, tactic, now)):
+                self._left[number] -= 1
+                return choice
+            if attempt.in_turn:
+                break
+        return None
+
+    def _take_over(self) -> None:
+        """Lets some of the repeated choices that are still in force end at the next choice."""
+        lasting = [made for made in self._chooser.in_force if made.choice.seconds != UNTIL_HEALING]
+        self._until_next += [made for made in lasting if self._rng.random() < 0.5]
+
+    def _choose(self, moment: Moment, tactic: Tactic, now: float) -> Choice | None:
+        choice = moves.choice_at(moment, tactic, self._assumptions, self._rng)
+        if choice is None or not self._is_possible(choice, tactic):
+            return None
+        for made in self._until_next:
+            self._end_soon(made)
+        self._until_next.clear()
+        self._tactic, self._added = tactic, self._added + 1
+        if tactic.move == moves.STOP:
+            return choice
+        seconds = min(self._seconds(tactic.length), self._attempt.duration - now)
+        if choice.action == choices.LOSS and choice.is_of_one_message:
+            return choice
+        return choice._replace(seconds=math.floor(seconds * 1000) / 1000)
+
+    def _is_possible(self, choice: Choice, tactic: Tactic) -> bool:
+        in_force, assumptions, world = self._chooser.in_force, self._assumptions, self._chooser.world
+        if len(in_force) + self._chooser.listed_now >= assumptions.lanes:
+            return False
+        if tactic.move == moves.STOP:
+            stops = [made for made in in_force if made.choice.action == choices.KILL]
+            if sum(made.choice.seconds == UNTIL_HEALING for made in stops) >= assumptions.stops:
+                return False
+        if choice.is_of_one_message:
+            receiver = world.network.hosts.get(choice.at.to)
+            return receiver is not None and not receiver.is_client
+        subject = choice.action, choice.hosts, choice.messages
+        if any((made.choice.action, made.choice.hosts, made.choice.messages) == subject for made in in_force):
+            return False
+        return all(name in world.network.hosts and world.running(name) for name in choice.hosts)
+
+    def _seconds(self, length: Length) -> float:
+        patience, rng = self._attempt.patience, self._rng
+        if length == "instant":
+            return 0.0
+        if length == "brief":
+            return max(0.002, patience / 2 ** rng.uniform(0.5, 7))
+        return patience * (rng.uniform(1, 3) if length == "long" else _LONGEST_WAIT)
+
+    # ── ending ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _follow(self, made: Made) -> None:
+        tactic = None if made.choice in self._attempt.choices else self._tactic
+        self._origins[made] = self._position, self._label, tactic
+        if tactic is None or made.choice.seconds == UNTIL_HEALING or made.choice.action == choices.TIMEOUT:
+            return
+        if tactic.length == "reaction":
+            self._until_reactions[made] = self._rng.choice((1, 1, 2, 3, 5, 8, 13))
+        elif tactic.length == "next":
+            self._until_next.append(made)
+
+    def _react(self, moment: Moment, now: float) -> None:
+        """Takes a moment that is no routine."""
+        made = self._chooser.made
+        if self._reaction is None and len(made) == 1 and made[0].until is None:
+            first = made[0].choice
+            if first.action in (choices.KILL, choices.ISOLATE, choices.PAUSE) and moment.host not in first.hosts:
+                self._reaction = self._log.now() - made[0].since
+        for each, left in list(self._until_reactions.items()):
+            if moment.host in each.choice.hosts or self._log.now() < each.since + self._attempt.patience / 20:
+                continue
+            self._until_reactions[each] = left - 1
+            if left == 1:
+                del self._until_reactions[each]
+                self._end_soon(each)
+
+    def _end_soon(self, made: Made) -> None:
+        """Ends a choice at its next whole millisecond."""
+        seconds = (math.floor((self._log.now() - made.since) * 1000) + 1) / 1000
+        if made.until is None and seconds < made.choice.seconds:
+            self._chooser.end_after(made, seconds)
+
+
+def _as_word(label: Label) -> str:
+    """Returns a text of letters, which an `Abstraction` takes as one of a few cases."""
+    return f"{number_of(' '.join(label)):x}".translate(_LETTERS)
+
+
+_LETTERS = str.maketrans("0123456789", "ghijklmnop")
