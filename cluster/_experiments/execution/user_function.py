@@ -162,7 +162,7 @@ def _preload() -> list[str]:
 
 
 def _receive() -> list[int]:
-    """Returns the descriptors of the next question, or none if nobody can ask any more."""
+    """Returns the descriptors of the next question, or none once all askers have closed the socket."""
     server = socket.socket(fileno=0)
     try:
         return socket.recv_fds(server, 1, 4)[1]
