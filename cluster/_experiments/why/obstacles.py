@@ -106,6 +106,19 @@ class Obstacles:
                 found.setdefault(dst, []).extend(on_link.values())
         return found
 
+    @cached_property
+    def _repeating(self) -> list[tuple[Fault, Effect]]:
+        """A fault that repeats messages notes no hits, unlike one that disturbs their order."""
+        noted = {hits.fault.id for on_link in self._hits.values() for hits in on_link.values()}
+        disturbing = (each for each in self._processes.on_links if each[1].kind == "disturbed")
+        return [(fault, effect) for fault, effect in disturbing if fault.id not in noted]
+
+    def behind_copy(self, sender: str, receiver: str, sent: float) -> Fault | None:
+        """Returns the fault that has repeated a message which was sent at that time."""
+        ends = [(host, self._processes.machines.get(host, host)) for host in (sender, receiver)]
+        found = (fault for fault, effect in self._repeating if fault.is_in_force(sent) and _leads(effect, *ends))
+        return next(found, None)
+
     def hits_before(self, host: str, at: float) -> Iterator[tuple[Hits, float]]:
         """Yields what faults had done to the host's messages and disk by then, each with the time of its last note."""
         for hits in self._hits_of_host.get(host, ()):

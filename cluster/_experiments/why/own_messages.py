@@ -5,18 +5,19 @@ from __future__ import annotations
 import math
 from array import array
 from bisect import bisect_left, bisect_right
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Iterator
+from functools import cached_property
 from operator import attrgetter
 from typing import NamedTuple
 
 from cluster._world.journal import DELIVER, SEND, Record
 
-_LAST = (1 << 63) - 1
+_LAST, _BOOT = (1 << 63) - 1, 1 << 40
 
 
 def order_of(boot: int, lamport: int) -> int:
     """Returns a number that grows with each event of one host, also across its restarts."""
-    return boot << 40 | lamport
+    return boot * _BOOT + lamport
 
 
 class Moment(NamedTuple):
@@ -25,6 +26,10 @@ class Moment(NamedTuple):
     host: str
     time: float
     order: int = _LAST
+
+    @property
+    def lamport(self) -> int:
+        return self.order % _BOOT
 
 
 class Passage(NamedTuple):
@@ -54,9 +59,22 @@ class _Passages:
         moment = Moment(self._host, self.times[place], self.orders[place])
         return Passage(moment, self._peer, self._kinds[place], self.ids[place])
 
+    def _count_before(self, moment: Moment) -> int:
+        return min(bisect_right(self.times, moment.time), bisect_left(self.orders, moment.order))
+
     def before(self, moment: Moment) -> Passage | None:
-        count = min(bisect_right(self.times, moment.time), bisect_left(self.orders, moment.order))
+        count = self._count_before(moment)
         return self.at(count - 1) if count else None
+
+    @cached_property
+    def _repeats(self) -> list[int]:
+        """The places of the arrivals that are copies."""
+        first: dict[int, int] = {}
+        return [place for place, id in enumerate(self.ids) if first.setdefault(id, place) != place]
+
+    def repeat_before(self, moment: Moment) -> Passage | None:
+        count = bisect_left(self._repeats, self._count_before(moment))
+        return self.at(self._repeats[count - 1]) if count else None
 
     def sent_with(self, id: int) -> Passage | None:
         """The ids of one sender ascend, also across its restarts."""
@@ -87,6 +105,10 @@ class OwnMessages:
         """Returns the last arrival from each peer between `since` and the moment, the latest first."""
         found = filter(None, (each.before(moment) for each in self._got.get(moment.host, {}).values()))
         return sorted((each for each in found if each.at.time >= since), key=attrgetter("at.order"), reverse=True)
+
+    def last_repeats(self, moment: Moment) -> Iterator[Passage]:
+        """Yields for each peer the last arrival of a message that had arrived before."""
+        return filter(None, (each.repeat_before(moment) for each in self._got.get(moment.host, {}).values()))
 
     def receivers(self, host: str) -> Iterable[str]:
         return self._sent.get(host, {}).keys()

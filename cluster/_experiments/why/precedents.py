@@ -55,6 +55,14 @@ class _Touch(NamedTuple):
     time: float
     fault: Fault
     link: Callable[[], Link]
+    lamport: int = 0
+
+
+class _Placed(NamedTuple):
+    """A step with its Lamport time, which orders the steps of one instant."""
+
+    lamport: int
+    link: Link
 
 
 class Precedents:
@@ -76,10 +84,10 @@ class Precedents:
             start = Moment(step.host, step.time)
         else:
             return answer
-        links, faults = self._before(start, noted)
-        if not links:
+        placed, faults = self._before(start, noted)
+        if not placed:
             return answer
-        links = [self._as_stated(link, answer) for link in links]
+        links = [self._as_stated(each.link, answer) for each in sorted(placed, key=attrgetter("lamport"))]
         machines = self._indexes.evidence.machines
         longer = answer_of(answer.subject, replace(state, history=[*links, *state.history]), machines)
         if not faults:
@@ -104,16 +112,16 @@ class Precedents:
             return bool(self._arrivals(Moment(step.host, step.time)))
         return step.host in self._added and (step.rule == "change" or bool(step.subject))
 
-    def _before(self, start: Moment, noted: Noted | None) -> tuple[list[Link], list[Fault]]:
+    def _before(self, start: Moment, noted: Noted | None) -> tuple[list[_Placed], list[Fault]]:
         """Searches behind the messages that the decision names, and only then behind its host."""
         named = list(self._named_sendings(noted)) if noted else []
         touched = self._touched(named) or self._touched([_Visit(start)])
         if not touched:
             return self._one_message_back(start, noted, named), []
-        links: list[Link] = []
+        links: list[_Placed] = []
         earlier: dict[_Visit, _Visit | None] = {}
         for touch, visit in touched:
-            links.append(touch.link())
+            links.append(_Placed(touch.lamport, touch.link()))
             earlier.setdefault(visit, None)
             while visit.later is not None:
                 earlier[visit.later] = earlier.get(visit.later) or visit
@@ -123,7 +131,7 @@ class Precedents:
         faults = sorted((touch.fault for touch, _ in touched), key=attrgetter("since"))
         return links, faults
 
-    def _one_message_back(self, start: Moment, noted: Noted | None, named: Sequence[_Visit]) -> list[Link]:
+    def _one_message_back(self, start: Moment, noted: Noted | None, named: Sequence[_Visit]) -> list[_Placed]:
         """Without any fault the search would not end anywhere, so the answer gets only the nearest sender."""
         if noted is not None and noted.decision.because:
             is_followed = any(isinstance(link.key, Noted) for link in self._causes.decided(noted).causes())
@@ -186,11 +194,23 @@ class Precedents:
         # A hit has only a time. One in the instant of a sending may be on that message, but it may follow a decision.
         hit_until = time if visit.sent else math.nextafter(time, -math.inf)
         for hits, last in self._indexes.obstacles.hits_before(host, hit_until):
-            yield _Touch(last, hits.fault, partial(self._hit, Obstacle(hits.span, hits)))
+            yield _Touch(last, hits.fault, partial(self._hit, Obstacle(hits.span, hits)), moment.lamport)
         for fault in processes.faults_on(host, -math.inf, time, "clock moved"):
             yield _Touch(min(time, fault.until or math.inf), fault, partial(fault_link, fault))
+        yield from self._repeated(moment)
         for peer in self._indexes.messages.receivers(host):
             yield from self._missed(moment, peer)
+
+    def _repeated(self, moment: Moment) -> Iterator[_Touch]:
+        for copy in self._indexes.messages.last_repeats(moment):
+            sent = self._indexes.messages.sending(copy.peer, moment.host, copy.id)
+            if sent and (fault := self._indexes.obstacles.behind_copy(copy.peer, moment.host, sent.at.time)):
+                text, message = (
+                    f"got `{copy.kind}` from {copy.peer} once more",
+                    Message(copy.peer, moment.host, copy.kind),
+                )
+                link = partial(derived, _about_messages(copy, text, [message]), [fault_link(fault)])
+                yield _Touch(copy.at.time, fault, link, copy.at.lamport)
 
     def _last_downtimes(self, host: str, time: float) -> Iterator[Downtime]:
         return islice(self._indexes.processes.downtimes(host, -math.inf, time), _MOST_FAULTS)
@@ -203,7 +223,7 @@ class Precedents:
             if sent is None or sent.at.time < downtime.since:
                 continue
             if fault := self._indexes.processes.fault_behind(downtime):
-                yield _Touch(sent.at.time, fault, partial(self._sent_in_vain, sent, downtime))
+                yield _Touch(sent.at.time, fault, partial(self._sent_in_vain, sent, downtime), sent.at.lamport)
 
     # ── the steps ────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -221,13 +241,14 @@ class Precedents:
         message = Message(sent.at.host, sent.peer, sent.kind, missed=True)
         return derived(_about_messages(sent, text, [message]), [self._causes.down(downtime)])
 
-    def _steps_of(self, visit: _Visit, got: Passage | None) -> list[Link]:
+    def _steps_of(self, visit: _Visit, got: Passage | None) -> list[_Placed]:
         """Returns what a host had last decided and got when it sent a message. At the start it has sent none."""
         if visit.sent is None:
             if got is None:
                 return []
             message = Message(got.peer, got.at.host, got.kind)
-            return [derived(_about_messages(got, f"got `{got.kind}` from {got.peer}", [message]))]
+            step = _about_messages(got, f"got `{got.kind}` from {got.peer}", [message])
+            return [_Placed(got.at.lamport, derived(step))]
         sent, text = visit.sent, f"sent `{visit.sent.kind}` to {visit.sent.peer}"
         messages = [Message(sent.at.host, sent.peer, sent.kind)]
         got = got or next(iter(self._indexes.messages.last_got(visit.at, self._booted(visit.at))), None)
@@ -235,8 +256,8 @@ class Precedents:
             text += f", after it had got `{got.kind}` from {got.peer}"
             messages.insert(0, Message(got.peer, got.at.host, got.kind))
         noted = self._indexes.own.before(visit.at)
-        decided = [Link(noted, self._causes.decided(noted).step)] if noted else []
-        return [*decided, derived(_about_messages(sent, text, messages))]
+        decided = [_Placed(noted.lamport, Link(noted, self._causes.decided(noted).step))] if noted else []
+        return [*decided, _Placed(sent.at.lamport, derived(_about_messages(sent, text, messages)))]
 
 
 def _about_messages(passage: Passage, text: str, messages: Sequence[Message]) -> Step:

@@ -62,6 +62,7 @@ def test_a_chain_passes_two_senders_on_its_way_to_a_fault(tmp_path, names, world
         ({"kill": "source-0"}, "source-0 started again"),
         ({"isolate": "source-0"}, "source-0 sent tick to relay-0, and the network dropped it"),
         ({"clockJump": {"targets": "source-0", "by": "3s"}}, "source-0 sent `tick` to relay-0"),
+        ({"duplicate": "100%", "from": "source-0"}, "relay-0 got `tick` from source-0 once more"),
         ({"kill": "sink-0"}, "relay-0 sent `tock` to sink-0, which was down"),
     ],
     ids=str,
