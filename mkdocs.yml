@@ -129,6 +129,7 @@ nav:
           - reference/upstream.md
           - reference/own-component.md
           - reference/own-hosts.md
+          - reference/search.md
           - reference/federation.md
           - reference/placement.md
           - reference/benchmarks.md

@@ -430,7 +430,15 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._experiments.execution.inspection": ("cluster._experiments.execution", *LIBRARY),
     "cluster._experiments.execution.nemesis.ambush": ("cluster._experiments.execution", *LIBRARY),
+    "cluster._experiments.search": (
+        "cluster._experiments.hunt",
+        "cluster._experiments.execution",
+        "cluster._experiments.scenario",
+        "cluster._world.sim",
+        *GROUND,
+    ),
     "cluster._experiments.campaign": (
+        "cluster._experiments.search",
         "cluster._base.node_hosts",
         "cluster._base.durable",
         "cluster._experiments.hunt",

@@ -11,6 +11,7 @@ The others make many runs:
 
 controls    repeats an experiment with one mechanism switched off, to see whether its checks can fail
 hunt        draws the faults of a scenario from a seed
+search      plans the runs of a hunt in the user's own hosts, from what earlier runs have reached
 campaign    plays many seeds, of one scenario or of the variants of a sweep, and shrinks what they find
 failures    computes the table of single and double losses
 """

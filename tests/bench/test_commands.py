@@ -84,8 +84,8 @@ SMALL_UP = {
 }
 """What is added to the `up` of each."""
 IN_PROCESS = ("check", "day")
-HERE = [name for name in NAMES if name not in ("boot", "hunt", "survive")]
-"""test_table.py runs `bench boot`, in its full size. test_hunt.py and test_survive.py run theirs."""
+HERE = [name for name in NAMES if name not in ("boot", "hunt", "search", "survive")]
+"""test_table.py runs `bench boot`, in its full size. test_hunt.py, test_search.py and test_survive.py run theirs."""
 
 
 def forked_launch(shell, options):

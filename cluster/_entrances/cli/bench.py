@@ -33,18 +33,19 @@ NAMES = (
     "scale",
     "survive",
     "hunt",
+    "search",
     "soak",
     "idle",
     "busy",
     "day",
 )
-LONG = ("scale", "survive", "hunt", "soak", "idle", "busy", "day")
+LONG = ("scale", "survive", "hunt", "search", "soak", "idle", "busy", "day")
 """Not among `all`: they take many minutes."""
 _WITHOUT_PARTS = ("boot", "commands", "failover", "links", "traffic", "dns", "memory", "soak", "idle", "busy", "day")
 _USED_BY = {
     "rounds": tuple(name for name in NAMES if name not in ("memory", "soak", "idle", "busy", "day")),
     "clients": ("store",),
-    "seconds": ("boot", "traffic", "volumes", "store", "api", "dns", "ui", "hunt"),
+    "seconds": ("boot", "traffic", "volumes", "store", "api", "dns", "ui", "hunt", "search"),
     "minutes": ("soak", "idle", "busy", "day"),
 }
 

@@ -373,7 +373,13 @@ def pod_network_of_hunt(scenario: Scenario, file: str, world: str) -> str:
 
 
 def drawn(scenario: Scenario, seed: int | None, world: str, *, running: bool = False) -> Scenario:
-    """Returns the scenario with the faults and settings that its `nemesis`, if it has one, draws for the seed."""
+    """Returns the scenario with the faults and settings that its `nemesis`, if it has one, draws for the seed.
+
+    Real processes get its choices as faults of a timeline."""
+    if scenario.choices and world == "proc":
+        from cluster._library.experiments.timed_choices import as_timeline  # few runs need this import
+
+        return as_timeline(scenario, scenario.seed if seed is None else seed)
     if scenario.nemesis is None:
         return scenario
     from cluster._experiments.hunt.realizing import for_seed, validate
