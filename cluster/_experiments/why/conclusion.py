@@ -232,6 +232,7 @@ def _of_state(state: State, graph: Graph, machines: Mapping[str, str]) -> tuple[
     if not ends:
         return settled if state.is_settled else f"{state.text}.", ()
     is_about_start = not state.waits and any(link.starts_pod for link in ends)
+    is_about_start |= state.own_decision is not None  # a host that names a new pod means its creation
     links = graph.behind(ends) if is_about_start else _behind(graph, ends)
     if outer := _outer_cause(links, graph, machines):
         start = f"{settled} It {state.latest}" if state.latest else state.text

@@ -81,7 +81,7 @@ class Precedents:
                 return answer  # it says already that no fault was in the way
             start = Moment(noted.host, noted.time, order_of(noted.boot, noted.lamport))
         elif step := next(filter(self._is_own, reversed(answer.steps)), None):
-            start = Moment(step.host, step.time)
+            start = self._moment_of(step)
         else:
             return answer
         placed, faults = self._before(start, noted)
@@ -106,15 +106,21 @@ class Precedents:
         is_stated = any((step.host, step.facts) == (link.step.host, link.step.facts) for step in answer.steps)
         return self._causes.decided(link.key) if is_stated and isinstance(link.key, Noted) else link
 
+    def _moment_of(self, step: Step) -> Moment:
+        """A workload's final reader has a name of its own, and sends from its client's host."""
+        return Moment(step.host.removesuffix("-final") if step.rule == "operation" else step.host, step.time)
+
     def _is_own(self, step: Step) -> bool:
         """An operation counts if one of the user's hosts has answered its client."""
         if step.rule == "operation":
-            return bool(self._arrivals(Moment(step.host, step.time)))
+            return bool(self._arrivals(self._moment_of(step)))
         return step.host in self._added and (step.rule == "change" or bool(step.subject))
 
     def _before(self, start: Moment, noted: Noted | None) -> tuple[list[_Placed], list[Fault]]:
         """Searches behind the messages that the decision names, and only then behind its host."""
         named = list(self._named_sendings(noted)) if noted else []
+        if start.host not in self._added:  # it is a workload's client, whose last message is the reply
+            named = list(islice(self._senders(_Visit(start)), 1))
         touched = self._touched(named) or self._touched([_Visit(start)])
         if not touched:
             return self._one_message_back(start, noted, named), []

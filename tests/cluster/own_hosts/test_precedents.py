@@ -113,12 +113,31 @@ def test_a_simulated_cluster_follows_messages_too(tmp_path):
         assert "source-0 started again" in said(cluster.why("sink-0"))
 
 
+def test_an_operation_is_followed_to_the_host_that_has_answered_it(tmp_path):
+    code = """
+    async def run(host):
+        value = None
+        while request := await host.receive():
+            value = request.body["value"] if request.kind == "write" else value
+            request.reply({"type": "ok", "value": value} if request.kind == "read" else {"type": "ok"})
+    """
+    options = {"reads": "80%", "writes": "20%", "swaps": "0%"}
+    workload = {"type": "register", "client": {"hosts": "node"}, "clients": 1, "keys": 1, "options": options}
+    sections = {"workload": {**workload, "rate": 20}, "timeline": [{"restart": "node-0", "at": "1s"}]}
+    result = run(tmp_path, code, add={"node": "node.py"}, checks=["linearizable"], **sections)
+    reads = [row["index"] for row in result.rows("operations") if row["function"] == "read"]
+    for number in reads[-5], reads[-1]:  # the last one is a final read
+        steps = said(result.why(f"op/{number}"))
+        assert "node-0 started again" in steps
+        assert any(step.startswith("node-0 sent `read.reply` to register-client") for step in steps)
+
+
 SCHEDULER = """
 async def run(host):
     async for _, pod in host.api.watch("Pod"):
         if not pod["spec"].get("nodeName"):
             await host.api.bind(pod, "worker-0")
-            host.decide("place", pod)
+            host.decide("place", pod, because=pod)
 """
 POD = {
     "apiVersion": "v1",
@@ -139,3 +158,4 @@ def test_a_write_names_its_host(tmp_path):
         ("you", "created web"),
         ("mine-0", "bound web to worker-0, and then decided `place` about Pod/default/web"),
     ]
+    assert result.why("mine-0").headline.endswith("because you created web.")
