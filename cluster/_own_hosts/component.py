@@ -34,7 +34,7 @@ def check_files(added: Mapping[str, AddedHosts]) -> None:
     for hosts in added.values():
         guard = Guard(float, lambda error: None)
         program = Program(hosts.file, guard, lambda text: None, float)
-        watchdog.load(guard, partial(program.function, hosts.function, hosts.args))
+        watchdog.load(partial(program.function, hosts.function, hosts.args), guard)
 
 
 async def run(host: Host, config: Config) -> None:

@@ -45,7 +45,7 @@ class Rule:
         # To the guard each question is a moment of its own, so only the rounds within one count as an endless loop.
         self.guard = Guard(lambda: self.asked, self._fail)
         self._program = Program(file, self.guard, write, now)
-        self._function = watchdog.load(self.guard, lambda: self._program.function_in_file(name, "def {}(states):"))
+        self._function = watchdog.load(lambda: self._program.function_in_file(name, "def {}(states):"), self.guard)
         code = self._function.__code__
         self._place = place_at(code.co_filename, code.co_firstlineno)
         self._check(name)

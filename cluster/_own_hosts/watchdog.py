@@ -76,21 +76,22 @@ def watch(guard: Guard, name: str, arguments: object = None) -> None:
     _watchdog().watch(guard, name, repr(arguments), asyncio.get_running_loop())
 
 
-def load(guard: Guard, execute: Callable[[], T]) -> T:
-    """Calls a function that executes the user's file outside of any host. Raises OwnCodeError if the file blocks."""
+def load(execute: Callable[[], T], *guards: Guard) -> T:
+    """Calls a function that runs the user's code outside of any host. Raises OwnCodeError if that code blocks."""
 
     def watched() -> T:
         scope = _Scope()
-        boot = _watchdog().add(guard, "", "", scope)
+        boots = [_watchdog().add(guard, "", "", scope) for guard in guards]
         try:
             loaded = execute()
         except asyncio.CancelledError:
-            if boot.error is None:
+            if all(boot.error is None for boot in boots):
                 raise
         finally:
             _watchdog().close(scope)
-        if boot.error is not None:  # the file has caught the exception
-            raise boot.error
+        for boot in boots:
+            if boot.error is not None:  # the code has caught the exception
+                raise boot.error
         return loaded
 
     try:
@@ -105,10 +106,14 @@ def abandoning(work: Callable[[], T]) -> T:
 
     Raises OwnCodeError, and leaves that thread behind, if a host blocks in a call that cannot be interrupted there."""
     if _is_main_thread():
+        watchdog = _watchdog()
+        watchdog.depth += 1
         try:
             return work()
         finally:
-            _watchdog().return_signals()
+            watchdog.depth -= 1
+            if not watchdog.depth:
+                watchdog.return_signals()
     variables = copy_context()
     return ExpendableThread().submit(lambda: variables.run(work)).result()
 
@@ -213,6 +218,8 @@ class _Watchdog:
         self._boots: WeakKeyDictionary[Guard, _Boot] = WeakKeyDictionary()
         self._scopes: dict[object, _Scope] = {}
         self._limits = Limits()
+        self.depth = 0
+        """The calls of `abandoning` under way in the main thread. A run loads several files, and keeps one thread."""
         self._times: dict[int, _ThreadTimes] = {}
         """The times of each thread that a host held up at the last look."""
         self._short_pauses = 0
@@ -253,7 +260,7 @@ class _Watchdog:
     def close(self, scope: _Scope) -> None:
         with self._lock:
             self._forget(scope)
-            if not self._scopes:
+            if not self._scopes and self.depth <= 1:
                 self._end_thread()
 
     def _forget_closed(self) -> None:

@@ -15,7 +15,7 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
@@ -51,6 +51,7 @@ class _Watched:
     row: dict[str, Any] = field(default_factory=dict)
     denial: Answer | None = None
     """The last answer, if that was no."""
+    is_being_asked: bool = False
 
     def ask(self, states: Mapping[str, State]) -> Answer | None:
         """Returns None if it has no host to look at, or if its function has failed."""
@@ -58,11 +59,14 @@ class _Watched:
         seen = {host: state for host, state in states.items() if state_rules.is_among(host, kinds)} if kinds else states
         if not seen or "problem" in self.row:
             return None
+        self.is_being_asked = True
         try:
             answer = self.rule.ask(FrozenDict(seen))
         except OwnCodeError as error:
             self.row["problem"] = printable(str(error))
             return None
+        finally:
+            self.is_being_asked = False
         self.denial = None if answer.holds else answer
         return answer
 
@@ -101,6 +105,7 @@ class RuleWatch:
         self._awaited: list[_Watched] = []
         """The rules of `eventually` that are being waited for."""
         self.is_broken = False
+        """Whether a rule has ended the run."""
         self._limit: asyncio.Timeout | None = None
         self._changes: list[tuple[Record, Mapping[str, State]]] = []
         """The changes that were read from journals and are not judged yet, each with the states after it."""
@@ -145,6 +150,8 @@ class RuleWatch:
         if poller is not None:
             poller.cancel()
             await asyncio.wait((poller,))
+            if not poller.cancelled() and (error := poller.exception()):
+                self._log.fail_by(error)
             await self._catch_up()
         self._context.host_notes().on_state = lambda record: None
 
@@ -168,12 +175,19 @@ class RuleWatch:
             self._watched(judge_all)
 
     def _watched(self, work: Callable[[], None]) -> None:
-        """Calls a function that asks rules. The watchdog leaves the process as it was, signals included."""
-        if self._context.host_notes().is_polled:
-            for each in self._rules:
-                work = partial(watchdog.load, each.rule.guard, work)
-        with suppress(OwnCodeError):  # the rule that has blocked has it as its problem
-            work()
+        """Calls a function that asks rules, and ends a rule that blocks. In the simulator they are watched anyway.
+
+        Outside the main thread the function gets a thread of its own, which is left behind if a rule waits for ever."""
+        if not self._context.host_notes().is_polled:
+            return work()
+        try:
+            watchdog.load(work, *(each.rule.guard for each in self._rules))
+        except OwnCodeError as error:  # a rule that could be interrupted has this as its problem already
+            for each in (each for each in self._rules if each.is_being_asked):
+                each.row["problem"] = f"{error.place}: this call blocks, and cannot be interrupted"
+                self._break(f"the rule {each.row['name']} has blocked at {error.place}")
+        if self.is_broken:
+            self._cancel()
 
     def _judge(self, record: Record, states: Mapping[str, State]) -> None:
         if self.is_broken:
@@ -182,18 +196,19 @@ class RuleWatch:
         for each in self._invariants:
             if state_rules.is_among(host, each.options["hosts"]) and (answer := each.ask(states)) and not answer.holds:
                 each.note_broken(time=time - self._began, host=host, boot=boot, lamport=lamport)
-                self._break(each.row["name"])
+                self._break(f"the invariant {each.row['name']} was broken")
         if self._awaited:
             self._ask_awaited([e for e in self._awaited if state_rules.is_among(host, e.options["hosts"])], states)
 
     # ── a broken invariant ───────────────────────────────────────────────────────────────────────────────────
 
-    def _break(self, name: str) -> None:
+    def _break(self, problem: str) -> None:
         self.is_broken = True
-        self._log.fail(f"the invariant {name} was broken")
-        self._halt()
-        # This may be the turn of a host, whose callbacks never run again.
-        asyncio.get_running_loop().call_soon(self._cancel, context=Context())
+        self._log.fail(problem)
+        world = self._context.world
+        if isinstance(world, SimWorld):
+            self._halt()
+            world.loop.call_soon(self._cancel, context=Context())  # a halted host's own callbacks never run
 
     def _halt(self) -> None:
         world = self._context.world

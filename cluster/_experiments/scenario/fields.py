@@ -32,7 +32,6 @@ from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._experiments.scenario.sections import APISERVER, CHART, CLIENT, MEMBER, POD_CLIENT, WORKLOAD
 from cluster._experiments.scenario.yaml_source import YamlPart, null_part, suggest
 from cluster._kubernetes.api import quantity
-from cluster._world import wire
 
 INVALID = object()
 """In place of a value that could not be read: the problem is noted."""
@@ -266,13 +265,8 @@ def _mapping(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, Any]:
 
 
 def _body(_: FieldSpec, part: YamlPart, __: ParseContext) -> Any:
-    body = part.data()
-    try:
-        wire.pack(body)
-    except (TypeError, ValueError, OverflowError) as error:
-        remedy = "use text, lists, mappings and numbers of up to 64 bits"
-        raise UsageError(f"no message can carry this: {error}", remedy=remedy) from None
-    return body
+    """A message can carry whatever the reader of YAML gives."""
+    return part.data()
 
 
 def _capacity(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, dict[str, str]]:

@@ -5,9 +5,11 @@ from dataclasses import asdict, replace
 import pytest
 
 from bench._harness.model_systems import SYSTEMS, history_of
-from cluster._experiments.checkers import inspection, own_check
+from cluster._experiments.checkers import inspection, own_check, state_rules
+from cluster._experiments.checkers.options import resolve
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.crash_states import FINALS, CrashFinding, Sweep
+from cluster._experiments.history.host_states import RULES
 from cluster._experiments.history.record import NEVER
 from cluster._experiments.history.run import Eviction, LinkCount, MemberRecord, TimelineEvent
 from tests.cluster.experiments.checkers import test_federation, test_raft
@@ -66,9 +68,17 @@ def inspected(check):
     return run(finals={"inspection": {"broken": broken, "counts": {}, "finished": False}})
 
 
+def broken_rule(check):
+    row = {"check": check, "name": "agree", "asked": 1, "broken": {"reason": "the logs differ", "time": 2.0}}
+    options = resolve(state_rules.CHECKS[check].options, RULE, "")
+    return run(finals={RULES: {state_rules.question(check, options): row}})
+
+
+RULE = {"run": "mine.py:agree"}
 OWN_ANSWER = {"answer": {"verdict": "violated", "reason": "a seat was lost"}, "lookedAt": 1}
 OPTIONS = {
     "own": {"run": "mine.py:judge", "within": 1.0},
+    **dict.fromkeys(state_rules.CHECKS, RULE),
     **test_federation.OPTIONS,
     "staleness": {"atMost": "500ms"},
     "availability": {"atLeast": "90%", "during": "fault"},
@@ -81,6 +91,7 @@ KILL = strike("kill", 6, None, "store-0", proof="confirmed")
 SWEEP = Sweep("default/db", "f:1", findings=[CrashFinding("it no longer starts", "the power fails early", True, False)])
 VIOLATIONS = {
     "own": (run(finals={own_check.ANSWERS: {own_check.question(OPTIONS["own"]): OWN_ANSWER}}), "a seat was lost"),
+    **{name: (broken_rule(name), "the logs differ") for name in state_rules.CHECKS},
     **test_checks.WRONG,
     **test_manager_timers.WRONG,
     **test_volumes.WRONG,
