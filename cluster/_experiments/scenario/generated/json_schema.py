@@ -179,6 +179,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "object": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "objects": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "mapping": lambda _: {"type": "object"},
+    "choices": lambda _: {"type": "array", "items": {"type": "object"}},
     "body": lambda _: {},
     "addedHosts": lambda _: {"type": "object", "additionalProperties": {"type": ["string", "object"]}},
     "capacity": lambda _: {"type": "object", "additionalProperties": {"type": "object"}},
