@@ -25,7 +25,7 @@ from cluster._experiments.hunt.seed_order import SeedOrder
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.search.assumptions import CRASH_ALL, assumptions_of, own_themes
 from cluster._experiments.search.attempts import Attempt, Trace
-from cluster._experiments.search.planner import CALM_RUNS, Planner
+from cluster._experiments.search.planner import Planner
 from cluster._experiments.search.shrinking import OutOfTime, Trial
 
 _LAG = 16
@@ -73,7 +73,7 @@ class AimedHunt(Hunt):
         tally = self.statistics
         is_over = self.is_hopeless or (self.until_first and self.findings) or tally.seconds >= self._seconds
         while not is_over and self._planned < len(tally.seeds) and self._open < tally.workers * _OPEN_PER_WORKER:
-            needed = max(self._planned - _LAG, CALM_RUNS) if self._planned >= CALM_RUNS else 0
+            needed = max(self._planned - _LAG, self.planner.needed_for(self._planned))
             if self._counted < needed:
                 break
             self._learn(needed)
@@ -89,7 +89,7 @@ class AimedHunt(Hunt):
     def _next_task(self) -> Task:
         number = self._planned
         self._planned += 1
-        is_drawn = number >= CALM_RUNS and not (number + 1) % self._drawn_every
+        is_drawn = number >= self.planner.learning_runs and not (number + 1) % self._drawn_every
         if is_drawn and (seed := next(self._drawn_seeds, None)) is not None:
             self._numbers[seed] = number
             return Task(seed)

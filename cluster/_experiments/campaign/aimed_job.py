@@ -10,6 +10,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
+from cluster._base.units import parse_duration
 from cluster._experiments.campaign import scenario_job
 from cluster._experiments.campaign.job import Job, SeedFunction, Task
 from cluster._experiments.campaign.result import Result
@@ -17,7 +18,7 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.host_states import ending_rule
+from cluster._experiments.history.host_states import EVENTUALLY, ending_rule
 from cluster._experiments.history.run import Run
 from cluster._experiments.hunt.drawing import SAMPLES, draw_in_theme
 from cluster._experiments.hunt.realizing import realize
@@ -33,6 +34,8 @@ from cluster._world.journal import Record
 
 TARGET = "cluster._experiments.campaign.aimed_job:prepare"
 _ATTEMPT = "attempt"
+_WAITS = 4
+"""A short run waits for its end so many times the hosts' patience."""
 
 
 def task_of(job: Job, number: int, attempt: Attempt) -> Task:
@@ -82,13 +85,27 @@ def with_choices(scenario: Scenario, seed: int, choices: Sequence[Choice], durat
     return replace(scenario, seed=seed, choices=tuple(choices), seconds=duration, settle=settle)
 
 
+def _with_short_waits(scenario: Scenario, seconds: float) -> Scenario:
+    """An algorithm that is stuck would keep the final reads and the rules of `eventually` waiting for long."""
+    workloads = []
+    for each in scenario.workloads:
+        client = each.client and replace(each.client, within=min(each.client.within, seconds))
+        workloads.append(replace(each, client=client) if each.generator is None and each.type != "bank" else each)
+    checks = []
+    for check in scenario.checks:
+        is_long = check.check == EVENTUALLY and parse_duration(check.options.get("within", math.inf)) > seconds
+        checks.append(replace(check, options={**check.options, "within": seconds}) if is_long else check)
+    return replace(scenario, workloads=tuple(workloads), checks=tuple(checks))
+
+
 def make_attempt(scenario: Scenario, assumptions: Assumptions, attempt: Attempt) -> tuple[Result, Trace]:
     """An attempt is short, and a check may fail only because the hosts have had too little time. So a violation counts
     only if a scenario with the same choices and the whole time has it too. That also proves that it repeats."""
     steering = Steering(attempt, assumptions)
-    played = with_choices(scenario, attempt.seed, attempt.choices, attempt.duration, attempt.settle)
+    short = _with_short_waits(scenario, max(_WAITS * attempt.patience, attempt.settle))
+    played = with_choices(short, attempt.seed, attempt.choices, attempt.duration, attempt.settle)
     run = simulate(played, attempt.seed, environment=RunEnvironment(steer=steering.attach))
-    verdict, trace = evaluate(run, scenario.checks), steering.trace()
+    verdict, trace = evaluate(run, played.checks), steering.trace()
     result = scenario_job.summarize_run(run, verdict)
     if not result.findings:
         return result, trace

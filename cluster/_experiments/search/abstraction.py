@@ -38,23 +38,37 @@ class Abstraction:
         self._kinds = [number_of(kind_of(name)) for name in self._places]
         self._values: dict[str, dict[str, Any]] = {}
         self._columns: dict[str, list[int]] = {}
+        self._changed: dict[str, None] = {}
+        self._seen: set[tuple[int, ...]] = set()
 
-    def update(self, host: str, name: str, value: Any) -> Iterator[Cell]:
-        """Takes a host's new value, and yields the cells that have changed by it."""
-        if host not in self._places or (name not in self._values and len(self._values) >= MOST_NAMES):
+    def update(self, host: str, name: str, value: Any) -> None:
+        if host in self._places and (name in self._values or len(self._values) < MOST_NAMES):
+            self._values.setdefault(name, {})[host] = value
+            self._changed[name] = None
+
+    def new_cells(self) -> Iterator[Cell]:
+        """Yields the cells that have changed since the last call, unless all hosts have stood like this before."""
+        changed = [name for name in self._changed if self._renew_column(name)]
+        self._changed.clear()
+        whole = tuple(chain.from_iterable(self._columns.values())) if changed else ()
+        if not changed or whole in self._seen:
             return
-        values = self._values.setdefault(name, {})
-        values[host] = value
+        self._seen.add(whole)
+        for name in changed:
+            for other in self._columns:
+                yield self._cell(number_of(name) + number_of(other), sorted({name, other}))
+        yield self._cell(ALL_COLUMNS, sorted(self._columns))
+
+    def _renew_column(self, name: str) -> bool:
+        """Returns whether the column has changed."""
+        values = self._values[name]
         column = [0] * len(self._places)
         for each, own in values.items():
             relations = sorted(_relation(own, other) for peer, other in values.items() if peer != each)
             column[self._places[each]] = hash((_alone(own, each, self._places), *relations))
-        if column == self._columns.get(name):
-            return
+        has_changed = column != self._columns.get(name)
         self._columns[name] = column
-        for other in self._columns:
-            yield self._cell(number_of(name) + number_of(other), sorted({name, other}))
-        yield self._cell(ALL_COLUMNS, sorted(self._columns))
+        return has_changed
 
     def _cell(self, group: int, names: Sequence[str]) -> Cell:
         rows = zip(self._kinds, *map(self._columns.__getitem__, names), strict=True)

@@ -19,7 +19,7 @@ class Attempt(NamedTuple):
     Its `tactics` may add up to `most` choices, from the moment with the number `position` on, and between the times
     `since` and `until`. The `opening` is made at that very moment, whatever its label. With `in_turn`, each tactic
     waits until the one before it has struck. `patience` is about the seconds for which the hosts wait for each other,
-    and `routine` has the labels that go on while nothing is wrong."""
+    and `routine` has the labels that go on while nothing is wrong, each with how often it comes in a second."""
 
     seed: int
     duration: float
@@ -33,10 +33,15 @@ class Attempt(NamedTuple):
     since: float = 0.0
     until: float = 0.0
     patience: float = 1.0
-    routine: frozenset[Label] = frozenset()
+    routine: Mapping[Label, float] = {}
     draw: int = 0
     """The seed of the tactics' own chance."""
     counts_steps: bool = False
+
+    @property
+    def is_replay(self) -> bool:
+        """Whether it only has to show that its choices fail."""
+        return self.counts_steps and not self.tactics
 
 
 class Taken(NamedTuple):
@@ -61,16 +66,19 @@ class Sightings(NamedTuple):
 class Trace(NamedTuple):
     """What an attempt has done and seen. `cells` has the number and the time of the moment that first reached each.
 
-    `timers` are the lengths of the longest timers that were seen, and `reaction` is the time after the first choice
-    at which another host did something that is no routine. A violation that a longer run does not have is a
-    `false_alarm`. Any other has the `duration` and the `settle` of its scenario, its `end`, and perhaps its `steps`."""
+    The timeline `began` so long after the run, and `timers` are the lengths of the timers that were seen. `reactions`
+    has the times after the first choice at which other hosts first did each thing that is no routine.
+
+    A violation that a longer run does not have is a `false_alarm`. Any other has the `duration` and the `settle` of its
+    scenario, its `end`, and perhaps the number of its `steps`."""
 
     seed: int
     taken: tuple[Taken, ...]
     labels: Mapping[Label, Sightings]
     cells: Mapping[Cell, tuple[int, float]]
     timers: tuple[float, ...]
-    reaction: float | None
+    reactions: tuple[float, ...]
+    began: float
     duration: float = 0.0
     settle: float = 0.0
     end: float = 0.0

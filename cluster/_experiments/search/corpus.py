@@ -59,9 +59,12 @@ class Corpus:
         return new
 
     def pick(self, rng: Random) -> Way | None:
-        """Returns a way to a rare cell. Each group of cells has the same chance, however many cells it has."""
+        """Returns a way to a rare cell. Small groups are preferred, since a rare cell means more in those."""
+        if not self._groups:
+            return None
         groups = list(self._groups.values())
-        rivals = (rng.choice(rng.choice(groups)) for _ in range(_RIVALS if groups else 0))
+        [group] = rng.choices(groups, [max(len(each), _RIVALS) ** -0.5 for each in groups])
+        rivals = rng.choices(group, k=_RIVALS)
         way = min((each for each in rivals if each.length <= _MOST_CHOICES), key=_cost, default=None)
         if way is not None:
             way.picked += 1

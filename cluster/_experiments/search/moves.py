@@ -17,14 +17,17 @@ Length = Literal["instant", "brief", "long", "reaction", "next"]
 
 
 class Tactic(NamedTuple):
-    """Makes a move at the moments of a `label`, each time with this `chance`, and at most `uses` times."""
+    """Makes a move at the moments of a `label`, or at any, each time with this `chance`, and at most `uses` times.
 
-    label: Label
+    One that `follows` strikes only during another choice or just after it. Most mistakes need two things at once."""
+
+    label: Label | None
     move: str
     target: Target
     length: Length
     chance: float = 1.0
     uses: int = 1
+    follows: bool = False
 
 
 class Scene(NamedTuple):

@@ -19,8 +19,9 @@ from cluster._world import choices
 from cluster._world.choices import UNTIL_HEALING, Choice
 
 _BATCH = 4
-_IN_VAIN = 120
-"""The search for a shorter list ends after so many runs without one."""
+_IN_VAIN, _MOST_IN_VAIN = 24, 120
+"""The search for a shorter list ends after so many runs without one, for each choice."""
+_SHORT_STORY = 6
 Trial = Callable[[Sequence[Attempt]], Sequence[Trace | None]]
 """Makes the runs, and returns the trace of each that has failed in the same way. It raises `OutOfTime` in the end."""
 
@@ -50,7 +51,7 @@ class ChoiceShrinker:
         """Raises OutOfTime."""
         self.best = self._reduced(self.best)
         in_vain = 0
-        while self.best.taken and in_vain < _IN_VAIN:
+        while in_vain < self._patience():
             began = self.runs
             found = self._first_failing(self._anew() for _ in range(_BATCH))
             if found is not None and len(found.taken) <= len(self.best.taken) + 1:
@@ -60,6 +61,10 @@ class ChoiceShrinker:
                     in_vain, began = 0, self.runs
             in_vain += self.runs - began
         self._simplify()
+
+    def _patience(self) -> int:
+        count = len(self.best.taken)
+        return 0 if count == 1 and self.best.steps <= _SHORT_STORY else min(count * _IN_VAIN, _MOST_IN_VAIN)
 
     def _keep(self, trace: Trace) -> None:
         if not self.best.steps or size_of(trace) < size_of(self.best):
@@ -83,7 +88,7 @@ class ChoiceShrinker:
     def _repeating(self, trace: Trace, listed: Iterable[Choice]) -> Attempt:
         found = self._found
         duration = min(found.duration, trace.end + 2 * found.patience) if trace.end < found.duration else found.duration
-        return Attempt(trace.seed, duration, found.settle, tuple(listed), counts_steps=True)
+        return Attempt(trace.seed, duration, found.settle, tuple(listed), patience=found.patience, counts_steps=True)
 
     def _reduced(self, trace: Trace) -> Trace:
         """Takes choices away from a failing run, until none can go. The best run is replaced if this one beats it."""
@@ -131,7 +136,7 @@ class ChoiceShrinker:
         tactic = taken.tactic or self._known.get(taken.choice)
         if tactic is None or taken.label is None:
             return None
-        return tactic._replace(label=taken.label, chance=self._rng.choice((1.0, 1.0, 0.5, 0.25)), uses=1)
+        return tactic._replace(label=taken.label, chance=self._rng.choice((1.0, 1.0, 0.5, 0.25)), uses=1, follows=False)
 
     def _simplify(self) -> None:
         """Gives each choice the plainest form with which the run still fails, and has no longer a story."""

@@ -24,6 +24,8 @@ _MOST_LABELS, _MOST_CELLS = 300, 3000
 """A run notes no more of these, so that a program with countless kinds of messages fills no memory."""
 _LONGEST_WAIT = 4
 """A choice that waits for a reaction or for the next choice ends after so many times the patience."""
+_UNUSUAL = 2.0
+_SMALL_BODY = 256
 _TIMER_LOOKS = 16
 """A calm run looks at the hosts' timers at every so many moments."""
 _LAST_EVENT = "last event"
@@ -46,7 +48,10 @@ class Steering:
         self._said: dict[tuple[str, str], Any] = {}
         """The last number that each host has sent or decided under each name."""
         self._timers: set[float] = set()
-        self._reaction: float | None = None
+        self._reactions: dict[Label, float] = {}
+        self._last_strike = -math.inf
+        self._message_labels: dict[tuple[str, str, str, bytes], tuple[Label, Any]] = {}
+        """The label and the body of each message so far. Most are heartbeats that repeat."""
         self._left = [tactic.uses for tactic in attempt.tactics]
         self._added = 0
         self._has_resumed = False
@@ -70,7 +75,9 @@ class Steering:
                 taken.append(Taken(made.choice, position, label, made.since - began, until, tactic))
         labels = {label: Sightings(*seen) for label, seen in self._labels.items()}
         timers = tuple(sorted(self._timers))
-        return Trace(self._attempt.seed, tuple(taken), labels, self._cells, timers, self._reaction)
+        return Trace(
+            self._attempt.seed, tuple(taken), labels, self._cells, timers, tuple(self._reactions.values()), began
+        )
 
     # ── looking ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -82,20 +89,31 @@ class Steering:
         if self._began is None and self._log.counting:
             self._began = self._log.phases["timeline"][0]
         now = self._now()
-        if moment.event == MESSAGE:
-            detail = unpack(detail)
-        label = self._label = label_of(moment, detail)
+        label, detail = (
+            self._read_message(moment, detail) if moment.event == MESSAGE else (label_of(moment, detail), detail)
+        )
+        self._label, attempt = label, self._attempt
+        if attempt.is_replay:
+            return ()
         self._count(label, now)
         self._abstract(moment, label, detail, now)
-        attempt = self._attempt
-        if not attempt.tactics and not attempt.choices and not self._position % _TIMER_LOOKS:
+        if not attempt.tactics and not self._position % _TIMER_LOOKS:
             self._look_at_timers()
         if self._began is None or self._position < attempt.position or now < attempt.since:
             return ()
         if label not in attempt.routine:
-            self._react(moment, now)
+            self._react(moment, label)
         choice = self._strike(moment, label, now) if self._added < attempt.most and now <= attempt.until else None
         return () if choice is None else (choice,)
+
+    def _read_message(self, moment: Moment, packed: bytes) -> tuple[Label, Any]:
+        key = moment.host, moment.name, moment.to, packed
+        if (known := self._message_labels.get(key)) is None:
+            body = unpack(packed)
+            known = label_of(moment, body), body
+            if len(packed) < _SMALL_BODY and len(self._message_labels) < _MOST_CELLS:
+                self._message_labels[key] = known
+        return known
 
     def _now(self) -> float:
         return 0.0 if self._began is None else self._log.now() - self._began
@@ -122,7 +140,10 @@ class Steering:
                 self._update(host, str(name), value, now)
 
     def _update(self, host: str, name: str, value: Any, now: float) -> None:
-        for cell in self._abstraction.update(host, name, value):
+        self._abstraction.update(host, name, value)
+        if self._position < self._attempt.position:  # the cells of a repeated beginning are known
+            return
+        for cell in self._abstraction.new_cells():
             if cell not in self._cells and len(self._cells) < _MOST_CELLS:
                 self._cells[cell] = self._position, now
 
@@ -145,13 +166,25 @@ class Steering:
         for number, tactic in enumerate(attempt.tactics):
             if not self._left[number]:
                 continue
-            is_due = tactic.label == label and self._rng.random() < tactic.chance
-            if is_due and (choice := self._choose(moment, tactic, now)):
+            if self._is_due(tactic, label, now) and (choice := self._choose(moment, tactic, now)):
                 self._left[number] -= 1
                 return choice
             if attempt.in_turn:
                 break
         return None
+
+    def _is_due(self, tactic: Tactic, label: Label, now: float) -> bool:
+        if tactic.label is not None and tactic.label != label:
+            return False
+        is_after_choice = now < self._last_strike + self._attempt.patience / 4
+        if tactic.follows and not (is_after_choice or self._chooser.in_force):
+            return False
+        return self._rng.random() < tactic.chance * (1.0 if tactic.label else self._weight_of(label))
+
+    def _weight_of(self, label: Label) -> float:
+        """A tactic for any moment gives each routine label the same chance within a time, however often it comes."""
+        rate = self._attempt.routine.get(label)
+        return _UNUSUAL if rate is None else min(1.0, 1 / (rate * self._attempt.patience))
 
     def _take_over(self) -> None:
         """Lets some of the repeated choices that are still in force end at the next choice."""
@@ -202,6 +235,7 @@ class Steering:
     def _follow(self, made: Made) -> None:
         tactic = None if made.choice in self._attempt.choices else self._tactic
         self._origins[made] = self._position, self._label, tactic
+        self._last_strike = self._now()
         if tactic is None or made.choice.seconds == UNTIL_HEALING or made.choice.action == choices.TIMEOUT:
             return
         if tactic.length == "reaction":
@@ -209,13 +243,11 @@ class Steering:
         elif tactic.length == "next":
             self._until_next.append(made)
 
-    def _react(self, moment: Moment, now: float) -> None:
+    def _react(self, moment: Moment, label: Label) -> None:
         """Takes a moment that is no routine."""
-        made = self._chooser.made
-        if self._reaction is None and len(made) == 1 and made[0].until is None:
-            first = made[0].choice
-            if first.action in (choices.KILL, choices.ISOLATE, choices.PAUSE) and moment.host not in first.hosts:
-                self._reaction = self._log.now() - made[0].since
+        for first in self._chooser.in_force[:1] if not self._attempt.tactics else ():
+            if moment.host not in first.choice.hosts:
+                self._reactions.setdefault(label, self._log.now() - first.since)
         for each, left in list(self._until_reactions.items()):
             if moment.host in each.choice.hosts or self._log.now() < each.since + self._attempt.patience / 20:
                 continue

@@ -2,7 +2,7 @@
 
 1. The steps that the violation names are told: the one that has broken an invariant or raised an exception, and those
    of the decisions and operations in a check's evidence.
-2. So are the steps whose messages have led to these, if they have changed or decided something.
+2. So is the step that has answered them, and the earlier senders if they have changed or decided something.
 3. A value that one of them has changed is also followed to its last change on each other host.
 4. Each fault is told, each restart, and the first late message after a fault that has changed something.
 5. From the first fault on, a host that takes a role which no other host has is told, and so is a rare decision.
@@ -40,7 +40,7 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
     if named and ending_rule(run) is not None:
         chosen.update(_same_values_elsewhere(named[0], earlier))
     after = [step for step in earlier if struck and step.time >= struck[0].time]
-    chosen.update(step for step in after if step.is_start and step.changes)
+    chosen.update(step for step in after if step.is_start)
     chosen.update(_first_late_messages(after))
     turns = {*_new_roles(after), *_rare_decisions(after, earlier)} - chosen
     told = [step for step in earlier if step in chosen or step in turns]
@@ -77,11 +77,11 @@ def _in_evidence(run: Run, finding: Finding, steps: Steps) -> Iterator[Step | No
 
 
 def _senders(step: Step) -> Iterator[Step]:
-    for _ in range(_MOST_HOPS):
+    for hop in range(_MOST_HOPS):
         sender = step.received[0].step if step.received else None
         if sender is None:
             return
-        if sender.is_eventful:
+        if sender.is_eventful or (hop == 0 and sender.received):
             yield sender
         step = sender
 

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from cluster._base.printable import printable
+from cluster._base.units import format_duration
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.bodies import as_json_data
 from cluster._experiments.history.run import InjectedFault, Run
-from cluster._experiments.report import templates
 from cluster._experiments.report.story.selection import select
 from cluster._experiments.report.story.steps import Sent, Step, Steps
 from cluster._world.decisions import own_words
@@ -82,7 +82,7 @@ class _Wording:
             yield f"{step.host} wakes up"
         for sent in step.received[:_MOST_LINES]:
             age = step.time - sent.time
-            late = f", sent {templates.duration(age)} ago" if step.has_late_message and age > 0.003 else ""
+            late = f", sent {_duration(age)} ago" if step.has_late_message and age > 0.003 else ""
             yield f"{step.host} gets {self._message(sent)} from {sent.sender}{late}"
         if step.changes:
             yield ", ".join(f"{name}: {_change(old, new)}" for name, (old, new) in step.changes.items())
@@ -131,12 +131,16 @@ def _change(old: Any, new: Any) -> str:
     return f"{brief_value(old)} -> {brief_value(new)}"
 
 
+def _duration(seconds: float) -> str:
+    return format_duration(round(seconds, 3)) if seconds >= 0.0005 else "no time"
+
+
 def _fault(fault: InjectedFault) -> str:
     return f"FAULT: {fault.text or fault.name}{_lasting(fault, ', for {}')}"
 
 
 def _lasting(fault: InjectedFault, form: str, otherwise: str = "") -> str:
-    return otherwise if fault.until is None else form.format(templates.duration(fault.until - fault.since))
+    return otherwise if fault.until is None else form.format(_duration(fault.until - fault.since))
 
 
 def _choice(fault: InjectedFault) -> str:
@@ -151,7 +155,7 @@ def _choice(fault: InjectedFault) -> str:
         return f"{hosts} is cut off {_lasting(fault, 'for {}', 'from now on')}"
     if fault.action == "clockJump":
         by = fault.args["by"]
-        return f"the clocks of {hosts} jump ahead " + (f"by {templates.duration(by)}" if by else "to its next timeout")
+        return f"the clocks of {hosts} jump ahead " + (f"by {_duration(by)}" if by else "to its next timeout")
     fate = _FATES[fault.action]
     if "messages" in fault.args:
         return f"{_lasting(fault, 'for {}', 'from now on')}, {fault.args['messages']} are {fate}"
