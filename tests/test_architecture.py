@@ -103,7 +103,9 @@ GROUND = (
     "cluster._world.routine",
     "cluster._world.retransmission",
     "cluster._world.ruleset",
+    "cluster._world.shown_states",
     "cluster._world.starvation",
+    "cluster._world.state_words",
     "cluster._world.unwritten_disk",
     "cluster._world.interface",
 )
@@ -272,6 +274,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.proc",
     ),
     "cluster._experiments.history": (
+        "cluster._world.shown_states",
         "cluster._base.secret_notes",
         "cluster._base.added_hosts",
         "cluster._world.decisions",
@@ -294,6 +297,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.decisions",
         "cluster._world.container_rules",
         "cluster._world.power",
+        "cluster._world.state_words",
+        "cluster._base.added_hosts",
         "cluster._base.cluster_names",
         "cluster._base.spool",
         "cluster._base.quantiles",
@@ -366,6 +371,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *GROUND,
     ),
     "cluster._experiments.report": (
+        "cluster._world.shown_states",
+        "cluster._world.state_words",
         "cluster._base.spreadsheet",
         "cluster._world.decisions",
         "cluster._base.printable",
@@ -704,7 +711,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/apiserver/rest": "handlers over_bus request_metrics webhook_client",
     "cluster/_kubernetes/apiserver/rest/streaming": "exec logs port_forward watch",
     "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read connection encryption health member_monitor",
-    "cluster/_own_hosts": "api component face guard host_logging inbox limits store workload_calls",
+    "cluster/_own_hosts": "api component face guard host_logging inbox limits rules showing store workload_calls",
     "cluster/_kubernetes/client": "client election events informer reflector",
     "cluster/_kubernetes/controllers": "manager plan_executor",
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
@@ -712,10 +719,10 @@ SHELLS_BY_FOLDER = {
     "cluster/_experiments/execution": "answers container_logs federation injector membership pod_answers cluster_setup "
     "pod_clients "
     "cluster_hosts conditions context cordons final_state followed_object host_names known_secrets observer register "
-    "runner timeline await_tracker named_faults",
+    "runner timeline await_tracker named_faults host_notes rule_watch",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
     "cluster/_experiments/execution/nemesis": (
-        "store clock containers disk evictions machine node_stress nodes objects power process workers"
+        "calls store clock containers disk evictions machine node_stress nodes objects power process workers"
     ),
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",

@@ -115,6 +115,11 @@ def _plain_arguments(kind: str, args: Any) -> dict[str, Any]:
     return copy
 
 
+def rule_name(options: Mapping[str, Any]) -> str:
+    """Returns the name of a check `invariant` or `eventually` with these options."""
+    return str(options.get("name") or str(options.get("run") or "the rule").rpartition(":")[2])
+
+
 def placed(added: Mapping[str, AddedHosts], masters: Sequence[str], workers: Sequence[str]) -> dict[str, str]:
     """Returns the machine of each host. One on every worker or master has its machine's number.
 

@@ -18,6 +18,7 @@ the store's members the stalls of TCP. `decisions` is the form in which a compon
 `hindrances` records what the rules of faults have hit, and `reasons` lists all events that explain something.
 `raft_summary` is what a journal keeps of Raft's messages, and `message_filter` chooses messages for a reader.
 `timer_notes` notes the timers that the map draws, and `in_process` lists the clusters that a browser serves.
+`shown_states` is the form in which the user's hosts show their states, and `state_words` puts those into words.
 `held_faults` is the record of the faults in force, which both worlds keep.
 `routine` times the periodic work that a simulation may skip. `cpu` is the finite CPU of a simulated machine.
 `starvation` decides when the real machine is too busy for the cluster's timers.

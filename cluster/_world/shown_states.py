@@ -9,7 +9,7 @@ grows by one entry costs one entry. A state is a dict, and each part of a differ
 For example, a host shows `term=1, log=["a"]` and then `term=2, log=["a", "b"]`. Its notes are
 {"set": {"term": 1, "log": ["a"]}} and {"set": {"term": 2}, "edit": {"log": {"at": 1, "cut": 0, "put": ["b"]}}}.
 
-A value that was read is never changed in place. So whoever keeps an earlier state may do so without a copy.
+A value that was read is never changed in place. So an earlier state can be kept without a copy.
 """
 
 from __future__ import annotations

@@ -11,13 +11,13 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
+from cluster._base.added_hosts import rule_name
 from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history import host_states
 from cluster._experiments.history.host_states import EVENTUALLY, INVARIANT, RULES, BrokenRule
 from cluster._experiments.history.run import Run
-from cluster._experiments.scenario.own_programs import rule_name
 from cluster._world.state_words import brief_state
 
 _MOST_HOSTS = 9

@@ -75,7 +75,16 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
     for place, text, remedy in stated_use.refusals(scenario, walk_steps(scenario.entries)) if world == "proc" else ():
         raise UsageError(text, place=place, remedy=remedy)
     engine(scenario.shape.engine)
-    if scenario.shape.add and joined is None:
+    _check_own_files(scenario, hosts=joined is None, rules=rules)
+    if joined is not None:
+        check_pod_network_fits(scenario.shape.pod_network, joined, scenario.place)
+        _check_fits(scenario, joined)
+    for step in scenario.entries:
+        _check_step(step, scenario, world, joined is not None)
+
+
+def _check_own_files(scenario: Scenario, *, hosts: bool, rules: bool) -> None:
+    if hosts and scenario.shape.add:
         from cluster._own_hosts.component import check_files  # few runs need this import
 
         check_files(added_hosts_of(scenario))
@@ -83,11 +92,6 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         from cluster._experiments.execution.rule_watch import check_rules  # a slow import that few runs need
 
         check_rules(scenario)
-    if joined is not None:
-        check_pod_network_fits(scenario.shape.pod_network, joined, scenario.place)
-        _check_fits(scenario, joined)
-    for step in scenario.entries:
-        _check_step(step, scenario, world, joined is not None)
 
 
 def unrepeatable(scenario: Scenario) -> tuple[str, ...]:

@@ -13,14 +13,15 @@ On real processes the notes are read from the journals, so the hosts run on for 
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import Any
 
+from cluster._base.added_hosts import rule_name
 from cluster._base.errors import OwnCodeError, UsageError
 from cluster._base.printable import printable
 from cluster._experiments.checkers import clusters, state_rules
@@ -29,7 +30,7 @@ from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.host_notes import POLL_INTERVAL
 from cluster._experiments.history.host_states import INVARIANT, RULES
 from cluster._experiments.scenario.model import CheckSpec, Scenario
-from cluster._experiments.scenario.own_programs import rule_name, rules_of
+from cluster._experiments.scenario.own_programs import rules_of
 from cluster._own_hosts import watchdog
 from cluster._own_hosts.rules import Answer, Rule
 from cluster._world.journal import Record
@@ -78,12 +79,12 @@ class _Watched:
 def _load(check: CheckSpec, folder: str, write: Callable[[str], None], now: Callable[[], float]) -> _Watched:
     options = resolve({**state_rules.CHECKS[check.check].options, "cluster": clusters.OPTION}, check.options, "")
     file, _, function = options["run"].rpartition(":")
-    path = os.path.abspath(os.path.join(folder, file))
-    if not os.path.isfile(path):
+    path = Path(folder, file).absolute()
+    if not path.is_file():
         remedy = "give its path from the scenario's folder"
         raise UsageError(f"there is no file {file} in {folder or '.'}", place=check.place, remedy=remedy)
     name = rule_name(options)
-    rule = Rule(path, function, lambda text: write(f"{name}: {text}"), now)
+    rule = Rule(str(path), function, lambda text: write(f"{name}: {text}"), now)
     return _Watched(check.check, options, rule, {"check": check.check, "name": name})
 
 

@@ -125,6 +125,9 @@ class SecretPlaces:
             self.names.update((data["image"], str(data["name"])))
         if data.get("kind") == "Secret":
             return self._in_secret(data)
+        if "body" in data and ("call" in data or ("targets" in data and "kind" in data)):
+            # As in any message, a `key` in the body of the action `call` is that of a store, and unlocks nothing.
+            return {key: self.masked(value, "" if key == "body" else f"{path}.{key}") for key, value in data.items()}
         return {key: self._in_field(data, key, path) for key in data}
 
     def _in_field(self, data: Mapping[Any, Any], key: Any, path: str) -> Any:
@@ -143,8 +146,6 @@ class SecretPlaces:
                 return [self._in_generator(generator) for generator in value]
             case "add" | "added" if isinstance(value, Mapping) and all(map(_is_added_hosts, value.values())):
                 return {kind: self._in_added_hosts(kind, hosts) for kind, hosts in value.items()}
-            case "body" if "call" in data or ("targets" in data and "kind" in data):
-                return self.masked(value)  # as in any message, its `key` is that of a store and unlocks nothing
             case "openAPIV3Schema":  # it describes fields such as `password`, and has no values of them
                 return value
             case "value":

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
+from cluster._base.added_hosts import rule_name
 from cluster._experiments.scenario.model import CheckSpec, Program, Scenario, Workload
 from cluster._experiments.scenario.yaml_source import suggest
 
@@ -24,10 +24,6 @@ def checks_of(scenario: Scenario) -> list[CheckSpec]:
 
 def rules_of(scenario: Scenario) -> list[CheckSpec]:
     return [each for each in scenario.checks if each.check in RULE_CHECKS]
-
-
-def rule_name(options: Mapping[str, Any]) -> str:
-    return str(options.get("name") or str(options.get("run") or "the rule").rpartition(":")[2])
 
 
 def programs(scenario: Scenario) -> list[tuple[str, Program]]:

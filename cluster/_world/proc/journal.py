@@ -115,7 +115,7 @@ class Journal:
             if event in REASONS:
                 self._reason_places.append(len(self._records))
             self.add((*head, event, dict(data)))
-            if event == STATE:  # a kill or a pause must not hide a state that a peer has been told of
+            if event == STATE:  # a kill or a pause must not hide a state that a peer already knows
                 self.flush()
         if self._log_event is not None:
             self._log_event(head[2], event, data)
