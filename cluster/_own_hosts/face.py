@@ -8,7 +8,7 @@ import json
 import math
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from random import Random
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeGuard, get_args, overload
@@ -144,13 +144,9 @@ class Host:
         for kind in kinds:
             _word(kind, "kind of message")
         self._workloads.note_receive(kinds)
-        envelope = self._inbox.take_now(kinds)
+        envelope = await self._inbox.take(kinds, timeout)
         if envelope is None:
-            try:
-                async with asyncio.timeout(timeout):
-                    envelope = await self._inbox.take(kinds)
-            except TimeoutError:
-                return None
+            return None
         self._piles.update(UNRECEIVED, self._inbox.size)
         return Message(envelope, self._send)
 
@@ -321,11 +317,19 @@ def _nearest(name: str, known: Iterable[str]) -> str:
 
 
 def _word(text: str, what: str) -> str:
+    return _known_word(text, what) if type(text) is str else _checked_word(text, what)
+
+
+def _checked_word(text: str, what: str) -> str:
     if not isinstance(text, str) or not MESSAGE_KIND.fullmatch(text):
         raise UsageError(f"{text!r} is no {what}", remedy="write a word of up to 60 letters, digits, `.`, `_` and `-`")
     if text.startswith("raft."):  # the journal and the pages would read the body as a message of the store
         raise UsageError(f"{text!r} is a kind of the store's messages", remedy=f"write {text.removeprefix('raft.')!r}")
     return text
+
+
+_known_word = lru_cache(256)(_checked_word)
+"""Each message has a kind, and a program has few."""
 
 
 def _size_of_body(body: Any) -> int:
