@@ -38,7 +38,7 @@ from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import Gap, gap
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.near_misses import near_misses
-from cluster._experiments.checkers.own_clients import report_of
+from cluster._experiments.checkers.own_clients import report_of, unanswered_at_last
 from cluster._experiments.checkers.unmodelled import has_volume
 from cluster._experiments.history.crash_states import sweeps_in
 from cluster._experiments.history.effects import EffectKind
@@ -180,6 +180,9 @@ class Exposure:
         if why == "fault-on-idle-pods":
             text = f"`{hazard.name}` struck only {_pods(hazard.pods)}, which served neither the clients nor their pods"
             remedy = f"aim at {_pods(self._asked)}, or let the clients ask every replica"
+        elif why == "fault-too-late" and self._of_hosts and unanswered_at_last(self._run, workload):
+            text = f"your hosts answered no operation{whose} after `{hazard.name}` began at {hazard.since:.1f} s"
+            return f"{text}, not even after healing"
         elif why == "fault-too-late":
             text = f"no operation{whose} was answered after `{hazard.name}` began at {hazard.since:.1f} s"
             remedy = f"put `await: operations{of} answering >= 10` after it"

@@ -18,7 +18,7 @@ from typing import Any
 from cluster._base.added_hosts import MESSAGE_KIND, WRONG_ANSWER
 from cluster._experiments.execution.workloads.client import WorkloadClient
 from cluster._experiments.execution.workloads.own_protocol import MAX_QUOTED, Answer, answer_in_reply, one_line
-from cluster._experiments.execution.workloads.own_transport import PAUSE, Transport
+from cluster._experiments.execution.workloads.own_transport import Transport
 from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.history.record import Outcome
 from cluster._experiments.history.run import ContainerLog
@@ -29,8 +29,9 @@ from cluster._world.rpc_batching import REPLY_SUFFIX
 LATENCY = 0.0002
 """Seconds from the start of an operation to its call. Without any, a client with `rate: 0` and a host that answers at
 once would stop the simulator's time."""
-FIRST_PAUSE = 0.02
-"""Seconds between the first two rounds in which a request that has to succeed is offered to all hosts."""
+FIRST_PAUSE, LONGEST_PAUSE = 0.02, 1.0
+"""Seconds between two rounds in which a request that has to succeed is offered to all hosts. The pauses grow, so that
+an election costs little time, and hosts that never answer leave a short history."""
 _IDS_OF_A_RUN = 10**9
 """A cluster that stays up meets the same client again, with another boot. Its ids must not repeat."""
 
@@ -152,7 +153,7 @@ class _Calls:
         self._turn_to(self._number + 1)
         rounds, rest = divmod(failures, len(self._names))
         if not rest:
-            await asyncio.sleep(min(PAUSE, FIRST_PAUSE * rounds**2))
+            await asyncio.sleep(min(LONGEST_PAUSE, FIRST_PAUSE * rounds**2))
 
     def for_final_reads(self, client: WorkloadClient) -> Transport:
         return _Calls(self._calls, client, self._caller, is_final=True)

@@ -10,7 +10,7 @@ from cluster._experiments.execution.workloads.own_protocol import Answer
 from cluster._experiments.history.run import ContainerLog
 
 PAUSE = 0.25
-"""Seconds between two attempts at `open` before the timeline, and at most between two at a final read."""
+"""Seconds between two attempts at `open` before the timeline, and of a program at a final read."""
 
 
 class NoAnswer(Exception):

@@ -77,6 +77,8 @@ class Data:
 
 
 async def run(host, mistake="", answer=None):
+    if mistake == "stops" and host.boot > 1:
+        return
     first = host.hosts()[0]
     if host.name == first:
         await serve(host, mistake, answer)

@@ -217,3 +217,10 @@ def test_a_generator_and_a_check_of_the_user(generator, said, tmp_path):
     fields = f"clients: 1, generator: own.py:{generator}, final: own.py:ids"
     _, verdict = judged(scenario("custom", fields=fields, checks="own: {run: own.py:judge}", folder=tmp_path))
     assert said in verdict.reason
+
+
+def test_hosts_that_never_answer_again_are_named_as_the_reason():
+    content = scenario(more=RESTART, count=1, checks="linearizable", mistake="stops")
+    _, verdict = judged(content)
+    assert verdict.outcome == "unknown"
+    assert "after `kill server-0` began at 1.0 s, not even after healing" in verdict.reason
