@@ -22,7 +22,7 @@ MANUAL = (Path(__file__).resolve().parents[3] / "docs/reference/data.md").read_t
 SECRET = "{apiVersion: v1, kind: Secret, metadata: {name: s}, stringData: {word: hunter2hunter2, pin: '918273645'}}"
 LOST_WORKER = """
 capstan: 1
-cluster: {masters: 1, workers: 3, objects: [deployment-nginx.yaml, secret.yaml]}
+cluster: {masters: 1, workers: 3, objects: [deployment-nginx.yaml, secret.yaml], add: {node: node.py}}
 workload: {type: register, clients: 1, rate: 1}
 steadyState: [deployment nginx ready = 2]
 timeline:
@@ -38,6 +38,7 @@ checks: [faults-hit]
 def result(tmp_path_factory):
     folder = tmp_path_factory.mktemp("rows")
     (folder / "secret.yaml").write_text(SECRET)
+    (folder / "node.py").write_text("async def run(host):\n    host.show(log=[1])\n    host.show(log=[1, 2])\n")
     (folder / "s.yaml").write_text(LOST_WORKER)
     return capstan.run(folder / "s.yaml", world="sim", out=folder / "run")
 
