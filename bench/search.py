@@ -115,7 +115,7 @@ def _seconds_to_start(folder: Path) -> float:
     return time.monotonic() - began
 
 
-def _told(hunt: _Hunt) -> str:
+def _in_words(hunt: _Hunt) -> str:
     if not hunt.has_found:
         return f"not found in {hunt.runs} runs"
     return f"{hunt.runs} runs" + ("" if hunt.steps is None else f", {hunt.steps} steps")
@@ -124,8 +124,8 @@ def _told(hunt: _Hunt) -> str:
 def _row_of(case: _Case, aimed: _Hunt, drawn: _Hunt | None) -> Row:
     name = f"{case.algorithm}/{case.name}"
     if drawn is None:
-        return Row(name, aimed.seconds, "s", detail=_told(aimed))
-    detail = f"{_told(aimed)}; drawn plans: {_told(drawn)}"
+        return Row(name, aimed.seconds, "s", detail=_in_words(aimed))
+    detail = f"{_in_words(aimed)}; drawn plans: {_in_words(drawn)}"
     return Row(name, aimed.seconds, "s", peer=drawn.seconds, ratio=aimed.seconds / drawn.seconds, detail=detail)
 
 

@@ -371,6 +371,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *GROUND,
     ),
     "cluster._experiments.report": (
+        "cluster._base.units",
         "cluster._world.shown_states",
         "cluster._world.state_words",
         "cluster._base.spreadsheet",
@@ -445,6 +446,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *GROUND,
     ),
     "cluster._experiments.campaign": (
+        "cluster._base.units",
         "cluster._experiments.search",
         "cluster._base.node_hosts",
         "cluster._base.durable",

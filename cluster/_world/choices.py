@@ -23,6 +23,8 @@ OF_HOSTS = (ISOLATE, KILL, PAUSE, TIMEOUT)
 UNSYNCED_AFTER = {"keep": "kept", "synced": "lost", "torn": "any"}
 """Maps the `disk` of a kill to what becomes of the writes that were not synced."""
 UNTIL_HEALING = math.inf
+_FATES = {LOSS: "lost", DELAY: "delayed", REORDER: "delayed and may be overtaken", DUPLICATE: "repeated"}
+_DISKS = {"keep": "", "synced": ", loses what it has not synced", "torn": ", loses a part of what it has not synced"}
 
 _WORD, _HOST, _NUMBER = r"[\w.:-]+", r"[\w.-]+", r"[1-9]\d{0,8}"
 _HOSTS = rf"{_HOST}(?:, ?{_HOST})*"
@@ -116,6 +118,24 @@ class Choice(NamedTuple):
 
     def __str__(self) -> str:
         return ", ".join(f"{name}: {value}" for name, value in self.to_data().items())
+
+    def sentence(self) -> str:
+        """Returns what it does, for a reader who has just seen its moment."""
+        length = "" if self.seconds == UNTIL_HEALING else format_duration(self.seconds)
+        lasting = f"for {length}" if length else "from now on"
+        if self.messages is not None:
+            return f"{lasting}, {self.messages} are {_FATES[self.action]}"
+        if self.is_of_one_message:
+            by = f", by {length}" if length else ""
+            return f"its {self.at.name} to {self.at.to} is {_FATES[self.action]}{by}"
+        hosts = ", ".join(self.hosts)
+        if self.action == TIMEOUT:
+            return f"the clocks of {hosts} jump ahead " + (f"by {length}" if self.seconds else "to the next timeout")
+        if self.action != KILL:
+            return f"{hosts} {'stands still' if self.action == PAUSE else 'is cut off'} {lasting}"
+        when = " just before a sync" if self.at.event == SYNC else ""
+        again = f", and starts again {f'after {length}' if self.seconds else 'at once'}" if length else ""
+        return f"{hosts} crashes{when}{_DISKS[self.disk]}{again}"
 
 
 def parse_moment(text: str) -> Moment:

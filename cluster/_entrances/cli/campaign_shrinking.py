@@ -41,7 +41,7 @@ def minimal_data(minimal: Minimal | None) -> dict[str, Any] | None:
         "runs": shrunk.runs,
         "complete": shrunk.complete,
         "reason": shrunk.reason,
-    } | ({"choices": len(minimal.after.choices), "steps": minimal.story.steps} if minimal.story else {})
+    } | ({"choices": len(minimal.after.choices), "steps": minimal.walkthrough.steps} if minimal.walkthrough else {})
 
 
 def _progress(before: str, after: str, shrunk: ShrinkResult) -> str:

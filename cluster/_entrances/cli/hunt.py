@@ -123,13 +123,20 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
             "the simulator runs no programs, and its guesses at your images are accepted, as by --stand-in '*'"
         )
     runs = Path(STATE) / RUNS
-    names_plans = not is_count or len(chosen) == 1 or flags["schedule"] or flags["on"]
-    is_aimed = not names_plans and can_aim(scenario)
-    until_first = flags["until_first"] or (is_aimed and not flags["seconds"] and not flags["count"])
     options = HuntOptions(
-        order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), until_first, is_count, is_aimed
+        order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), flags["until_first"], is_count
     )
-    return hunt_progress.run(scenario, options, opening, notes, of_manifests=of_manifests)
+    return hunt_progress.run(scenario, _aimed(scenario, options, flags), opening, notes, of_manifests=of_manifests)
+
+
+def _aimed(scenario: Scenario, options: HuntOptions, flags: dict[str, Any]) -> HuntOptions:
+    """Lets the search plan the runs in the user's own hosts, unless the options ask for the plans of certain seeds."""
+    order = options.campaign
+    names_plans = not options.is_count or len(order.seeds) == 1 or order.schedule or order.on
+    if names_plans or not can_aim(scenario):
+        return options
+    has_limit = flags["seconds"] or flags["count"]
+    return replace(options, is_aimed=True, until_first=options.until_first or not has_limit)
 
 
 def _limits(scenario: Scenario, flags: dict[str, Any], usual: float) -> tuple[range, float]:

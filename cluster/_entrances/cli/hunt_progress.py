@@ -154,8 +154,8 @@ class _Printer(ProgressPrinter):
     def shrunk(self, minimal: Minimal) -> None:
         for line in minimal_lines(minimal):
             self.say(f"    {line}")
-        if minimal.story is not None and minimal.verdict is not None and minimal.story.steps:
-            self.say("\n".join(["", *minimal.story.lines(), f"VIOLATED: {minimal.verdict.reason}"]))
+        if minimal.walkthrough is not None and minimal.verdict is not None and minimal.walkthrough.steps:
+            self.say("\n".join(["", *minimal.walkthrough.lines(), f"VIOLATED: {minimal.verdict.reason}"]))
 
 
 def _notes(hunt: Hunt) -> list[str]:

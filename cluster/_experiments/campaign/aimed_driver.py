@@ -46,7 +46,7 @@ class AimedDriver(HuntDriver):
 
     def _scenario_of(self, trace: Trace) -> Scenario:
         """The file goes to another folder, and has to find the user's programs from there."""
-        scenario = aimed_job.with_choices(self._plain, trace.seed, trace.choices, trace.duration, trace.settle)
+        scenario = aimed_job.with_choices(self._plain, trace.seed, trace.choices, trace.whole_duration, trace.settle)
         scenario = replace(scenario, text="", states_folder=bool(program_words(scenario)))
         return replace(scenario, text=dump(scenario))
 

@@ -22,8 +22,8 @@ from cluster._experiments.history.host_states import EVENTUALLY, ending_rule
 from cluster._experiments.history.run import Run
 from cluster._experiments.hunt.drawing import SAMPLES, draw_in_theme
 from cluster._experiments.hunt.realizing import realize
-from cluster._experiments.report.story.selection import select
-from cluster._experiments.report.story.steps import Steps
+from cluster._experiments.report.walkthrough.selection import select
+from cluster._experiments.report.walkthrough.steps import Steps
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.search.assumptions import Assumptions, assumptions_of, own_themes
@@ -103,13 +103,13 @@ def make_attempt(scenario: Scenario, assumptions: Assumptions, attempt: Attempt)
     only if a scenario with the same choices and the whole time has it too. That also proves that it repeats."""
     steering = Steering(attempt, assumptions)
     short = _with_short_waits(scenario, max(_WAITS * attempt.patience, attempt.settle))
-    played = with_choices(short, attempt.seed, attempt.choices, attempt.duration, attempt.settle)
-    run = simulate(played, attempt.seed, environment=RunEnvironment(steer=steering.attach))
+    played = with_choices(short, attempt.seed, attempt.choices, 0.0, attempt.settle)
+    run = simulate(played, attempt.seed, environment=RunEnvironment(steering=steering))
     verdict, trace = evaluate(run, played.checks), steering.trace()
     result = scenario_job.summarize_run(run, verdict)
     if not result.findings:
         return result, trace
-    duration = max(attempt.duration, assumptions.duration)
+    duration = max(math.ceil(trace.duration * 100) / 100, assumptions.duration)
     whole = with_choices(scenario, attempt.seed, trace.choices, duration, assumptions.settle)
     is_same_run = ending_rule(run) is not None and not attempt.tactics and _end_of(run, verdict) <= attempt.duration
     if not is_same_run:
@@ -119,7 +119,9 @@ def make_attempt(scenario: Scenario, assumptions: Assumptions, attempt: Attempt)
     if not result.findings:
         return result, trace._replace(false_alarm=True)
     steps = max(1, len(select(run, verdict, Steps(run)))) if attempt.counts_steps else 0
-    return result, trace._replace(duration=duration, settle=assumptions.settle, end=_end_of(run, verdict), steps=steps)
+    return result, trace._replace(
+        whole_duration=duration, settle=assumptions.settle, end=_end_of(run, verdict), steps=steps
+    )
 
 
 def _end_of(run: Run, verdict: Verdict) -> float:

@@ -21,7 +21,7 @@ from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history.run import Run
 from cluster._experiments.history.secret_values import mode_for
 from cluster._experiments.hunt.realizing import for_seed
-from cluster._experiments.report.story.words import Story, story_of
+from cluster._experiments.report.walkthrough.words import Walkthrough, walkthrough_of
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 
@@ -52,7 +52,7 @@ class Minimal:
     place: Path
     replay: str
     verdict: Verdict | None
-    story: Story | None = None
+    walkthrough: Walkthrough | None = None
     """How added hosts came to the violation."""
 
     @property
@@ -87,8 +87,8 @@ def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal
     if shrunk.raised:  # such a run would raise here too, so there is none to record
         return Minimal(before, scenario, shrunk, place, replay, None)
     run, verdict = _write(scenario, failing.seed, failing.schedule, replay, place / _RUN)
-    story = story_of(run, verdict) if run.meta.added and verdict.outcome == "violated" else None
-    return Minimal(before, scenario, shrunk, place, replay, verdict, story)
+    walkthrough = walkthrough_of(run, verdict) if run.meta.added and verdict.outcome == "violated" else None
+    return Minimal(before, scenario, shrunk, place, replay, verdict, walkthrough)
 
 
 def write_scenario(text: str, file: Path) -> None:

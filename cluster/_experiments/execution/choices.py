@@ -107,7 +107,8 @@ class RunChoices:
             effect = ", ".join(f"{link.src} {struck}" for link in links)
         else:
             effect = f"it hit {counted(made.hits.total(), 'message')}"
-        self._log.update_fault(number, name=str(choice), links=links, proof=proof_of(links), effect=effect)
+        self._log.update_fault(number, links=links, proof=proof_of(links), effect=effect)
+        self._log.update_fault(number, name=str(choice), args=_arguments(choice))  # a policy may have shortened it
 
     def _targets(self, choice: Choice) -> tuple[str, ...]:
         if choice.is_of_one_message:
@@ -130,12 +131,8 @@ class RunChoices:
 
 
 def _arguments(choice: Choice) -> dict[str, Any]:
-    """Returns the fields that the action of the same name in a timeline would have, and the moment."""
-    arguments: dict[str, Any] = {"moment": str(choice.at), "event": choice.at.event, "host": choice.at.host}
-    if choice.messages is not None:
-        arguments["messages"] = str(choice.messages)
-    if choice.action == choices.TIMEOUT:
-        arguments["by"] = choice.seconds
+    """Returns the fields that the action of the same name in a timeline would have, with a sentence and its host."""
+    arguments: dict[str, Any] = {"choice": choice.sentence(), "host": choice.at.host}
     kind = choice.at.name if choice.is_of_one_message else choice.messages and choice.messages.kind
     if kind:
         arguments["kinds"] = [kind]

@@ -11,7 +11,7 @@ import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from cluster._base import timers
 from cluster._base.address_plan import LOOPBACK
@@ -64,6 +64,16 @@ TRACE_INTERVAL = 0.1
 """Seconds between two journal records of the state of a store member's log."""
 
 
+class Steering(Protocol):
+    """Follows a simulated run, and may make choices in it."""
+
+    def attach(self, chooser: Chooser, log: RunLog) -> None:
+        """Is called before the run begins."""
+
+    def pause(self) -> float:
+        """Is asked after the timeline. It returns the seconds until it is asked again, or 0 if healing may begin."""
+
+
 @dataclass(frozen=True, slots=True)
 class RunEnvironment:
     """Where a run takes place. `name`: "sim" or "proc". `spec`: of a cluster that is up already; None to boot one of
@@ -92,8 +102,7 @@ class RunEnvironment:
     """The run's folder, if the cluster is the run's own and consists of processes."""
     tap: Callable[[Record, bytes], None] | None = None
     """Gets the record and the packed body of each simulated message."""
-    steer: Callable[[Chooser, RunLog], None] | None = None
-    """Gets the chooser of a simulated run before that begins, and may give it a policy."""
+    steering: Steering | None = None
 
 
 SIM = RunEnvironment()

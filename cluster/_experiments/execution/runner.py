@@ -141,7 +141,7 @@ class Runner:
     async def _until_healing(self) -> None:
         if self._rules is not None:
             await self._rules.start()
-        if self.scenario.choices or self.context.environment.steer is not None:
+        if self.scenario.choices or self.context.environment.steering is not None:
             self._start_choices()
         await self._boot()
         await self._wait_steady()
@@ -151,14 +151,17 @@ class Runner:
         await self.workloads.start()
         self.log.start_phase("timeline")
         await self._run_timeline()
+        if (steering := self.context.environment.steering) is not None:
+            for pause in iter(steering.pause, 0.0):
+                await asyncio.sleep(pause)
 
     def _start_choices(self) -> None:
         from cluster._experiments.execution.choices import RunChoices  # a slow import that few runs need
 
         assert isinstance(self.world, SimWorld)
         self._choices = RunChoices(self.world, self.scenario, self.log)
-        if (steer := self.context.environment.steer) is not None:
-            steer(self._choices.chooser, self.log)
+        if (steering := self.context.environment.steering) is not None:
+            steering.attach(self._choices.chooser, self.log)
 
     def _unless_broken(self, *, is_healing: bool = False) -> AbstractAsyncContextManager[None]:
         return nullcontext() if self._rules is None else self._rules.unless_broken(is_healing=is_healing)

@@ -73,7 +73,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     rest += _late_change(run)
     rest += [*_leader(run, verdict), *_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict, with_mistakes=False)
-    rest += _story(run, verdict)
+    rest += _walkthrough(run, verdict)
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
     first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}{tag(verdict.subject)}")
@@ -81,14 +81,14 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     return _each_error_once(text, run)
 
 
-def _story(run: Run, verdict: Verdict) -> list[str]:
-    """A drawn plan or a timeline may have dozens of faults, which would bury its story."""
-    has_only_choices = all("moment" in fault.args for fault in run.strikes)
+def _walkthrough(run: Run, verdict: Verdict) -> list[str]:
+    """A drawn plan or a timeline may have dozens of faults, which would bury its walkthrough."""
+    has_only_choices = all("choice" in fault.args for fault in run.strikes)
     if verdict.outcome != "violated" or run.meta.world != "sim" or not run.meta.added or not has_only_choices:
         return []
-    from cluster._experiments.report.story.words import story_of  # few runs need this import
+    from cluster._experiments.report.walkthrough.words import walkthrough_of  # few runs need this import
 
-    return story_of(run, verdict).lines()
+    return walkthrough_of(run, verdict).lines()
 
 
 def _hints(run: Run, verdict: Verdict) -> list[str]:

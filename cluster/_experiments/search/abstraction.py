@@ -64,7 +64,8 @@ class Abstraction:
         values = self._values[name]
         column = [0] * len(self._places)
         for each, own in values.items():
-            relations = sorted(_relation(own, other) for peer, other in values.items() if peer != each)
+            others = () if is_word(own) else values.values()
+            relations = sorted([_relation(own, other) for other in others])
             column[self._places[each]] = hash((_alone(own, each, self._places), *relations))
         has_changed = column != self._columns.get(name)
         self._columns[name] = column

@@ -14,7 +14,7 @@ Cell = tuple[int, int]
 
 
 class Attempt(NamedTuple):
-    """One run with the world's `seed`. It makes the `choices`, and has `duration` and `settle` as a scenario has.
+    """One run with the world's `seed`. It makes the `choices`, and has at most this `duration`, and then `settle`.
 
     Its `tactics` may add up to `most` choices, from the moment with the number `position` on, and between the times
     `since` and `until`. The `opening` is made at that very moment, whatever its label. With `in_turn`, each tactic
@@ -66,11 +66,11 @@ class Sightings(NamedTuple):
 class Trace(NamedTuple):
     """What an attempt has done and seen. `cells` has the number and the time of the moment that first reached each.
 
-    The timeline `began` so long after the run, and `timers` are the lengths of the timers that were seen. `reactions`
-    has the times after the first choice at which other hosts first did each thing that is no routine.
+    The timeline `began` so long after the run, and had this `duration`. `timers` are the lengths of those seen.
+    `reactions` has the times after the first choice at which other hosts first did each thing that is no routine.
 
-    A violation that a longer run does not have is a `false_alarm`. Any other has the `duration` and the `settle` of its
-    scenario, its `end`, and perhaps the number of its `steps`."""
+    A violation that a longer run does not have is a `false_alarm`. Any other has the `whole_duration` and the `settle`
+    of its scenario, its `end`, and perhaps the number of its `steps`."""
 
     seed: int
     taken: tuple[Taken, ...]
@@ -79,7 +79,8 @@ class Trace(NamedTuple):
     timers: tuple[float, ...]
     reactions: tuple[float, ...]
     began: float
-    duration: float = 0.0
+    duration: float
+    whole_duration: float = 0.0
     settle: float = 0.0
     end: float = 0.0
     steps: int = 0

@@ -15,7 +15,7 @@ MOST_CELLS = 200_000
 """Further cells are not kept. Each takes about 300 bytes, besides the choices that it shares with others."""
 _RIVALS = 12
 """A pick takes the least used of so many random cells."""
-_MOST_CHOICES = 14
+_MOST_CHOICES = 30
 
 
 @dataclass(slots=True)

@@ -19,7 +19,8 @@ Length = Literal["instant", "brief", "long", "reaction", "next"]
 class Tactic(NamedTuple):
     """Makes a move at the moments of a `label`, or at any, each time with this `chance`, and at most `uses` times.
 
-    One that `follows` strikes only during another choice or just after it. Most mistakes need two things at once."""
+    One that `follows` strikes only during another choice or just after it. Most mistakes need two things at once.
+    Shrinking may give it a `gap` to wait after the last choice, and `seconds` in place of its `length`."""
 
     label: Label | None
     move: str
@@ -28,6 +29,8 @@ class Tactic(NamedTuple):
     chance: float = 1.0
     uses: int = 1
     follows: bool = False
+    gap: float = 0.0
+    seconds: float | None = None
 
 
 class Scene(NamedTuple):
@@ -47,6 +50,12 @@ class Move(NamedTuple):
     weight: float
     choose: Callable[[Scene], Choice]
     of_message: bool = False
+
+    @property
+    def sort(self) -> str:
+        if self.of_message:
+            return "messages"
+        return "crashes" if self.faults[0].startswith(("crash", "stop")) else "silences"
 
 
 def _on_target(action: str) -> Callable[[Scene], Choice]:
@@ -104,6 +113,7 @@ def _this_kind(action: str) -> Callable[[Scene], Choice]:
     return choose
 
 
+SORTS = ("crashes", "silences", "messages")
 STOP, CRASH, HURRY = "stop", "crash", "hurry"
 _IN_ORDER, _OUT_OF_ORDER = ("freeze", "slow"), ("slow", "overtake")
 """Hosts that may stand still have to expect late messages too, but not overtaken ones."""

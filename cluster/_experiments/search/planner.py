@@ -37,6 +37,9 @@ _SCALES = {0.5: 2.0, 1.0: 6.0, 2.0: 1.5, 4.0: 0.2}
 """The patience is a guess, so each run multiplies it by one of these, with these weights."""
 _VARIED, _NOISY = 0.5, 0.5
 """These shares of the runs go on from a cell, and are noisy."""
+_MOST_NOISE = 60
+_LIGHT, _FOLLOWING = 5, 3
+"""Noise is so many times as frequent if it hardly keeps the hosts from working, and if it follows another choice."""
 _TARGETS: dict[Target, float] = {"self": 6.0, "receiver": 2.5, "other": 1.5}
 _LENGTHS: dict[Length, float] = {"brief": 1.5, "long": 3.5, "reaction": 3.0, "next": 2.0}
 _LENGTHS_OF_CRASHES: dict[Length, float] = {"instant": 5.0, "brief": 1.5, "long": 1.5, "reaction": 1.0, "next": 0.5}
@@ -44,16 +47,18 @@ _OWN_LENGTHS: dict[str, dict[Length, float]] = {
     moves.CRASH: _LENGTHS_OF_CRASHES,
     CRASH_ALL: _LENGTHS_OF_CRASHES,
     moves.HURRY: {"instant": 3.0, "brief": 1.0, "long": 2.0},
-    "repeat": {"instant": 2.0, "brief": 1.5, "long": 3.0, "reaction": 2.0, "next": 1.0},
+    "repeat": {"instant": 3.0, "brief": 2.0, "long": 2.5, "reaction": 1.5, "next": 1.0},
+    "reorder": {"brief": 3.0, "long": 3.5, "reaction": 2.5, "next": 1.0},
 }
 
 
 @dataclass(slots=True)
 class Known:
-    """A label has occurred so many `times` in runs of so many `seconds`. The first of them had it at `first`."""
+    """A label has occurred so many `times`, in so many `runs` and `seconds`. The first of them had it at `first`."""
 
     first: float
     is_calm: bool
+    runs: int = 0
     times: int = 0
     seconds: float = 0.0
 
@@ -76,9 +81,13 @@ class Planner:
         """So many runs had been learned when the last new cell came."""
         self._seed = seed
         self._moves = moves.allowed_moves(assumptions)
+        self._family = self._moves
+        """The moves of the run that is being planned."""
         self._probed = _spread(assumptions.struck)[:_MOST_PROBES] if _PROBES.keys() & self._moves else []
         self.learning_runs = CALM_RUNS + len(self._probed)
         self._routine: dict[Label, float] = {}
+        self._longest_timer = _LEAST_PATIENCE
+        self._reactions: list[float] = []
         self._began = 0.0
         self._settling = 1.0
         """The factor for `settle`. It grows while short runs give false alarms."""
@@ -99,22 +108,23 @@ class Planner:
         is_calm = not attempt.tactics and not attempt.choices
         if is_calm:
             self._learn_routine(attempt, trace)
-        if trace.reactions:
-            self.patience = max(self.patience, median(trace.reactions))
+        self._reactions += trace.reactions
+        self.patience = max(self._longest_timer, median(self._reactions or [0.0]))
         if self.corpus.add(trace, attempt.position):
             self.last_news = self.runs
         for label, seen in trace.labels.items():
             if label in self.labels or len(self.labels) < _MOST_LABELS:
                 known = self.labels.setdefault(label, Known(seen.first, is_calm))
+                known.runs += 1
                 known.times += seen.times
-                known.seconds += attempt.duration
+                known.seconds += max(trace.duration, self.patience)
         self.struck.update(each.label for each in trace.taken if each.label and each.tactic)
         self._settling = max(1.0, self._settling * (1.5 if trace.false_alarm else 0.98))
 
     def _learn_routine(self, attempt: Attempt, trace: Trace) -> None:
         lasting = {label: seen for label, seen in trace.labels.items() if seen.last > attempt.duration * 0.6}
         self._routine = self._routine | {label: seen.times / attempt.duration for label, seen in lasting.items()}
-        self.patience = max([self.patience, *(each for each in trace.timers if each <= _MOST_PATIENCE)])
+        self._longest_timer = max([self._longest_timer, *(each for each in trace.timers if each <= _MOST_PATIENCE)])
         self._began = trace.began
 
     # ── planning ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -131,22 +141,28 @@ class Planner:
         patience = self.patience * _weighted(_SCALES, rng)
         is_noisy = rng.random() < _NOISY
         window = patience * (rng.uniform(3, 8) if is_noisy else rng.uniform(1, 4))
+        self._family = self._draw_family(rng)
         way = self.corpus.pick(rng) if rng.random() < _VARIED else None
         if way is None or way.time > assumptions.span:
             attempt = self._fresh(seed, window, patience, rng)
         else:
             attempt = self._from(way, window, rng)
         if is_noisy:
-            attempt = attempt._replace(tactics=self._noise(rng), most=24)
+            attempt = attempt._replace(tactics=self._noise(rng), most=_MOST_NOISE)
         until = min(attempt.since + window, assumptions.span)
         return attempt._replace(
             until=until,
-            duration=round(until + patience * rng.uniform(1, 2.5), 2),
+            duration=round(until + 3.5 * patience, 2),
             settle=min(assumptions.settle, patience * rng.choice((0.3, 1.0)) * self._settling),
             patience=patience,
             routine=self._routine,
             draw=rng.getrandbits(32),
         )
+
+    def _draw_family(self, rng: Random) -> list[str]:
+        """Each run has only some sorts of moves, so that none always hides the effect of another (swarm testing)."""
+        sorts = [sort for sort in moves.SORTS if rng.random() < 0.6]
+        return [name for name in self._moves if MOVES[name].sort in sorts] or self._moves
 
     def _probe(self, seed: int, host: str) -> Attempt:
         action = next(action for move, action in _PROBES.items() if move in self._moves)
@@ -161,7 +177,7 @@ class Planner:
         since = max(0.0, self.labels[first].first - window / 2)
         if first in self._routine and rng.random() < 0.6:
             since += rng.uniform(0, 2 * patience)
-        tactics = (self._aimed(first, window, rng), *self._tactics(rng.choice((1, 2, 3, 4)), window, rng))
+        tactics = (self._aimed(first, window / 3, rng), *self._tactics(rng.choice((2, 3, 5, 7)), window, rng))
         since = min(since, self.assumptions.span)
         return Attempt(seed, 0.0, 0.0, tactics=tactics, most=rng.choice((3, 5, 8)), since=since)
 
@@ -169,21 +185,26 @@ class Planner:
         """Keeps some of the tactics that have led to the cell, since a move that worked once may be needed twice."""
         taken = way.taken[: way.length]
         kept = [each.tactic._replace(label=each.label) for each in taken if each.tactic and rng.random() < 0.3]
-        tactics = (*kept, *self._tactics(rng.choice((1, 2, 3)), window, rng))
-        opening = self._tactic(None, self._moves, 1.0, rng) if rng.random() < 0.7 else None
+        tactics = (*kept, *self._tactics(rng.choice((2, 3, 5)), window, rng))
+        opening = self._tactic(None, self._family, 1.0, rng) if rng.random() < 0.7 else None
         choices, most = tuple(each.choice for each in taken), rng.choice((2, 3, 5, 8))
         return Attempt(way.seed, 0.0, 0.0, choices, tactics, opening, most=most, position=way.position, since=way.time)
 
     def _noise(self, rng: Random) -> tuple[Tactic, ...]:
-        """Each run has only some of the moves, so that none always hides the effect of another (swarm testing)."""
-        count, chance = rng.choice((3, 4, 6, 8)), rng.choice((0.05, 0.1, 0.2))
-        return tuple(self._tactic(None, self._moves, chance / count, rng)._replace(uses=24) for _ in range(count))
+        level, tactics = rng.choice((0.01, 0.02, 0.05)), []
+        for _ in range(rng.choice((3, 5, 8))):
+            tactic = self._tactic(None, self._family, level, rng)
+            is_light = MOVES[tactic.move].of_message or tactic.length in ("instant", "brief")
+            follows = rng.random() < 0.3
+            chance = level * (_LIGHT if is_light else 1) * (_FOLLOWING if follows else 1)
+            tactics.append(tactic._replace(chance=chance, uses=_MOST_NOISE, follows=follows))
+        return tuple(tactics)
 
     def _tactics(self, count: int, window: float, rng: Random) -> list[Tactic]:
-        """What is no routine weighs more. The labels of one name share some of their weight."""
+        """A label weighs less if it has seldom occurred. The labels of one name share some of their weight."""
         labels = list(self.labels)
         alike = Counter(label[:3] for label in labels)
-        weights = [alike[label[:3]] ** -0.5 * (1 if label in self._routine else 2) for label in labels]
+        weights = [alike[label[:3]] ** -0.5 * (self.labels[label].runs / self.runs) ** 0.5 for label in labels]
         tactics = []
         for label in rng.choices(labels, weights, k=count):
             follows = rng.random() < 0.5
@@ -193,7 +214,7 @@ class Planner:
     def _aimed(self, label: Label, window: float, rng: Random) -> Tactic:
         """Returns a tactic that strikes a few times within the window, or else nearly whenever it can."""
         is_between_hosts = label.event == MESSAGE and not label.to.endswith("-client")
-        fitting = [name for name in self._moves if is_between_hosts or not MOVES[name].of_message]
+        fitting = [name for name in self._family if is_between_hosts or not MOVES[name].of_message]
         expected = self.labels[label].rate * window
         chance = rng.choice((1.0, 0.5)) if rng.random() < 0.3 else min(1.0, rng.choice((1, 2, 4)) / expected)
         return self._tactic(label, fitting or self._moves, chance, rng)

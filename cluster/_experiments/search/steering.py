@@ -24,6 +24,8 @@ _MOST_LABELS, _MOST_CELLS = 300, 3000
 """A run notes no more of these, so that a program with countless kinds of messages fills no memory."""
 _LONGEST_WAIT = 4
 """A choice that waits for a reaction or for the next choice ends after so many times the patience."""
+_MOST_MOMENTS = 1500
+_STUCK = 3
 _UNUSUAL = 2.0
 _SMALL_BODY = 256
 _TIMER_LOOKS = 16
@@ -33,7 +35,7 @@ _LAST_EVENT = "last event"
 
 
 class Steering:
-    """`attach` is a run's `steer`."""
+    """The `steering` of one run."""
 
     def __init__(self, attempt: Attempt, assumptions: Assumptions) -> None:
         self._attempt, self._assumptions = attempt, assumptions
@@ -50,6 +52,7 @@ class Steering:
         self._timers: set[float] = set()
         self._reactions: dict[Label, float] = {}
         self._last_strike = -math.inf
+        self._last_news = self._duration = 0.0
         self._message_labels: dict[tuple[str, str, str, bytes], tuple[Label, Any]] = {}
         """The label and the body of each message so far. Most are heartbeats that repeat."""
         self._left = [tactic.uses for tactic in attempt.tactics]
@@ -66,6 +69,44 @@ class Steering:
         chooser.policy = self._at
         chooser.on_begin.append(self._follow)
 
+    def pause(self) -> float:
+        """Returns 0 once the attempt has nothing more to do. Most are over well before their `duration`."""
+        attempt = self._attempt
+        self._began = self._log.phases["timeline"][0]
+        left = min(attempt.duration, self._earliest_end()) - self._now()
+        if left > 0 and not self._log.problem:
+            return min(left + 1e-6, attempt.patience / 2)
+        self._duration = self._now()
+        return 0.0
+
+    def _earliest_end(self) -> float:
+        attempt, began = self._attempt, self._began or 0.0
+        if not attempt.tactics or self._position < attempt.position:
+            return math.inf
+        if self._position > attempt.position + _MOST_MOMENTS:  # the hosts flood each other
+            self._stop_striking()
+        ends = [self._last_chance()]
+        for made in self._chooser.made:
+            is_lasting = made.until is None and made.choice.seconds != UNTIL_HEALING
+            end = made.since + made.choice.seconds if is_lasting else made.until or made.since + 2 * attempt.patience
+            ends.append(end - began + attempt.patience / 2)
+        return max(ends)
+
+    def _last_chance(self) -> float:
+        """Returns the time after which no tactic strikes. A run that has long reached nothing new is stuck."""
+        attempt = self._attempt
+        if self._added >= attempt.most or not any(self._left):
+            return 0.0
+        if attempt.in_turn:
+            return attempt.until
+        return min(attempt.until, max(self._last_news, attempt.since) + _STUCK * attempt.patience)
+
+    def _stop_striking(self) -> None:
+        self._added = self._attempt.most
+        for made in self._chooser.in_force:
+            if made.choice.seconds != UNTIL_HEALING:
+                self._end_soon(made)
+
     def trace(self) -> Trace:
         """Returns what the run has done and seen, once it is over."""
         began, taken = self._began or 0.0, []
@@ -74,10 +115,9 @@ class Steering:
             if made.hits:
                 taken.append(Taken(made.choice, position, label, made.since - began, until, tactic))
         labels = {label: Sightings(*seen) for label, seen in self._labels.items()}
-        timers = tuple(sorted(self._timers))
-        return Trace(
-            self._attempt.seed, tuple(taken), labels, self._cells, timers, tuple(self._reactions.values()), began
-        )
+        timers, reactions = tuple(sorted(self._timers)), tuple(self._reactions.values())
+        duration = self._duration or self._now()
+        return Trace(self._attempt.seed, tuple(taken), labels, self._cells, timers, reactions, began, duration)
 
     # ── looking ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -103,7 +143,7 @@ class Steering:
             return ()
         if label not in attempt.routine:
             self._react(moment, label)
-        choice = self._strike(moment, label, now) if self._added < attempt.most and now <= attempt.until else None
+        choice = self._strike(moment, label, now) if now < self._last_chance() else None
         return () if choice is None else (choice,)
 
     def _read_message(self, moment: Moment, packed: bytes) -> tuple[Label, Any]:
@@ -146,6 +186,7 @@ class Steering:
         for cell in self._abstraction.new_cells():
             if cell not in self._cells and len(self._cells) < _MOST_CELLS:
                 self._cells[cell] = self._position, now
+                self._last_news = now
 
     def _look_at_timers(self) -> None:
         world = self._chooser.world
@@ -176,15 +217,17 @@ class Steering:
     def _is_due(self, tactic: Tactic, label: Label, now: float) -> bool:
         if tactic.label is not None and tactic.label != label:
             return False
+        if now < self._last_strike + tactic.gap:
+            return False
         is_after_choice = now < self._last_strike + self._attempt.patience / 4
         if tactic.follows and not (is_after_choice or self._chooser.in_force):
             return False
         return self._rng.random() < tactic.chance * (1.0 if tactic.label else self._weight_of(label))
 
     def _weight_of(self, label: Label) -> float:
-        """A tactic for any moment gives each routine label the same chance within a time, however often it comes."""
+        """A tactic for any moment would otherwise hit little but heartbeats."""
         rate = self._attempt.routine.get(label)
-        return _UNUSUAL if rate is None else min(1.0, 1 / (rate * self._attempt.patience))
+        return _UNUSUAL if rate is None else min(1.0, 1 / math.sqrt(rate * self._attempt.patience))
 
     def _take_over(self) -> None:
         """Lets some of the repeated choices that are still in force end at the next choice."""
@@ -201,10 +244,11 @@ class Steering:
         self._tactic, self._added = tactic, self._added + 1
         if tactic.move == moves.STOP:
             return choice
-        seconds = min(self._seconds(tactic.length), self._attempt.duration - now)
+        seconds = self._seconds(tactic.length) if tactic.seconds is None else tactic.seconds
+        seconds = max(0.0, min(seconds, self._attempt.duration - now))
         if choice.action == choices.LOSS and choice.is_of_one_message:
             return choice
-        return choice._replace(seconds=math.floor(seconds * 1000) / 1000)
+        return choice._replace(seconds=math.floor(seconds * 1000 + 1e-6) / 1000)
 
     def _is_possible(self, choice: Choice, tactic: Tactic) -> bool:
         in_force, assumptions, world = self._chooser.in_force, self._assumptions, self._chooser.world
@@ -236,7 +280,7 @@ class Steering:
         tactic = None if made.choice in self._attempt.choices else self._tactic
         self._origins[made] = self._position, self._label, tactic
         self._last_strike = self._now()
-        if tactic is None or made.choice.seconds == UNTIL_HEALING or made.choice.action == choices.TIMEOUT:
+        if tactic is None or tactic.seconds is not None or made.choice.seconds == UNTIL_HEALING:
             return
         if tactic.length == "reaction":
             self._until_reactions[made] = self._rng.choice((1, 1, 2, 3, 5, 8, 13))

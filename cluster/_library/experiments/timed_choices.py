@@ -17,6 +17,8 @@ from cluster._experiments.history.run import InjectedFault
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.writer import scenario_to_dict
+from cluster._world import choices
+from cluster._world.choices import UNTIL_HEALING, Choice
 
 _MARGIN = 0.03
 """A fault of hosts comes so much later than its choice, and one of messages begins so much earlier."""
@@ -24,54 +26,48 @@ _NOTE = "each choice is a fault at its simulated time, which real processes may 
 
 
 def as_timeline(scenario: Scenario, seed: int) -> Scenario:
-    """Returns a scenario without choices, whose `text` is its file."""
+    """Returns a scenario without choices, whose `text` is its file. Raises UsageError if the choices do not fit."""
     run = simulate(scenario, seed)
-    made = [fault for fault in run.strikes if "moment" in fault.args]
-    if len(made) < len(scenario.choices):
-        text = (
-            f"the simulator makes only {len(made)} of its {len(scenario.choices)} choices, so the others have no time"
-        )
-        raise UsageError(text, place=scenario.place, remedy="--world sim says where they stop fitting")
     began = run.meta.phases.get("timeline", (0.0, 0.0))[0]
-    entries = [_entry(fault, fault.since - began) for fault in made]
+    faults = {fault.name: fault for fault in run.strikes}
+    entries = []
+    for choice in scenario.choices:
+        if (fault := faults.get(str(choice))) is None:
+            text = f"the simulator never reaches `{choice.at}`, so that choice has no time"
+            raise UsageError(text, place=scenario.place, remedy="run it with --world sim, and mend the list")
+        entries.append(_entry(choice, fault, fault.since - began))
     document = scenario_to_dict(scenario)
     del document["choices"]
-    lanes = [{"sequence": document["timeline"]}] if scenario.timeline else []
-    document["timeline"] = [{"say": _NOTE}, {"parallel": lanes + entries}]
+    own = [{"sequence": document["timeline"]}] if scenario.timeline else []
+    document["timeline"] = [{"say": _NOTE}, {"parallel": own + entries}]
     document["title"] = f"{scenario.title} (its choices as timed faults)"
     document["duration"] = max([scenario.seconds, *(each["at"] + each.get("for", 0.0) for each in entries)])
     document.pop("worlds", None)
     return reader.read(yaml.safe_dump(document, sort_keys=False), scenario.place, scenario.folder or None, CHECKS)
 
 
-def _entry(fault: InjectedFault, since: float) -> dict[str, Any]:
-    seconds = None if fault.until is None else max(fault.until - fault.since, _MARGIN)
-    hosts = list(fault.targets)
-    action: dict[str, Any]
-    if fault.action == "kill":
-        action = {"kill": {"targets": hosts, "disk": fault.args["disk"]}}
-    elif fault.action == "pause":
-        action = {"pause": hosts}
-    elif fault.action == "clockJump":
-        machines = [f"machine of {name}" for name in hosts]
-        action, seconds = {"clockJump": {"targets": machines, "by": fault.args["by"] or 1}}, None
-    else:
-        return _on_links(fault, since, seconds)
-    return action | _times(since + _MARGIN, seconds)
-
-
-def _on_links(fault: InjectedFault, since: float, seconds: float | None) -> dict[str, Any]:
+def _entry(choice: Choice, fault: InjectedFault, since: float) -> dict[str, Any]:
+    hosts = list(choice.hosts)
+    if choice.action == choices.KILL:
+        return {"kill": {"targets": hosts, "disk": choice.disk}} | _times(since + _MARGIN, choice.seconds)
+    if choice.action == choices.PAUSE:
+        return {"pause": hosts} | _times(since + _MARGIN, choice.seconds)
+    if choice.action == choices.TIMEOUT:
+        jump = {"targets": [f"machine of {name}" for name in hosts], "by": choice.seconds or 1}
+        return {"clockJump": jump} | _times(since, UNTIL_HEALING)
     senders, receivers = map(list, (fault.directions or ())[0])
-    if fault.action == "isolate":
-        return {"partition": {"between": [senders, receivers]}} | _times(since, seconds)
-    fields: dict[str, Any] = {"from": senders, "to": receivers}
-    if "kinds" in fault.args:
-        fields["kinds"] = list(fault.args["kinds"])
-    wait = round(seconds or 1.0, 3)
-    fields |= {"loss": {}, "duplicate": {"spread": wait}}.get(fault.action, {"by": wait})
-    action = "delay" if fault.action == "reorder" else fault.action
-    return {action: fields} | _times(since - _MARGIN, seconds if "messages" in fault.args else 2 * _MARGIN)
+    if choice.action == choices.ISOLATE:
+        return {"partition": {"between": [senders, receivers]}} | _times(since, choice.seconds)
+    fields: dict[str, Any] = {"from": senders, "to": receivers, "kinds": list(fault.args.get("kinds", ["*"]))}
+    times = _times(since - _MARGIN, 2 * _MARGIN if choice.is_of_one_message else choice.seconds + _MARGIN)
+    if choice.action == choices.LOSS:
+        return {"loss": fields} | times
+    wait = 1.0 if choice.seconds == UNTIL_HEALING else max(choice.seconds, 0.001)
+    if choice.action == choices.DUPLICATE:
+        return {"duplicate": fields | {"spread": wait}} | times
+    return {"delay": fields | {"by": wait}} | times
 
 
-def _times(since: float, seconds: float | None) -> dict[str, float]:
-    return {"at": round(max(since, 0.0), 3)} | ({} if seconds is None else {"for": round(seconds, 3)})
+def _times(since: float, seconds: float) -> dict[str, float]:
+    lasting = {} if seconds == UNTIL_HEALING else {"for": round(max(seconds, _MARGIN), 3)}
+    return {"at": round(max(since, 0.0), 3)} | lasting

@@ -33,7 +33,7 @@ from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.ruleset import Count
 from cluster._world.sim.disk import DiskState
 from cluster._world.sim.host import Boot, Machine, SimHost, SimNetwork, make_host
-from cluster._world.sim.loop import SimLoop, advance_clock, next_timer, set_rate
+from cluster._world.sim.loop import SimLoop, advance_clock, set_rate, timers_of
 from cluster._world.sim.mark_log import MarkLog
 from cluster._world.sim.owner import OWNER
 from cluster._world.sim.routine import RoutineTimers, SkippedRoutine
@@ -456,7 +456,7 @@ class SimWorld:
         host = self._host(name)
         if host.boot is None:
             return False
-        seconds = seconds or next_timer(self.loop, host.boot)
+        seconds = seconds or min(timers_of(self.loop, host.boot), default=0.0)
         advance_clock(self.loop, host.boot, seconds)
         host.machine.offset += seconds
         return seconds > 0

@@ -33,6 +33,7 @@ from cluster._experiments.scenario.sections import (
 )
 from cluster._experiments.scenario.target import ROLES
 from cluster._experiments.scenario.timeline import NESTS
+from cluster._world.choices import OF_HOSTS, OF_MESSAGES, UNSYNCED_AFTER
 
 Schema = dict[str, Any]
 DRAFT = "http://json-schema.org/draft-07/schema#"
@@ -159,6 +160,15 @@ def _members(spec: FieldSpec) -> Schema:
 
 
 _SCALAR: Schema = {"type": ["string", "number", "boolean", "null"]}
+
+
+def _choice() -> Schema:
+    fields = {name: _many({"type": "string"}) for name in (*OF_MESSAGES, *OF_HOSTS)}
+    fields |= {"at": {"type": ["string", "number"]}, "disk": {"enum": list(UNSYNCED_AFTER)}}
+    fields |= {name: {"$ref": "#/definitions/duration"} for name in ("for", "by")}
+    return {"type": "object", "properties": fields, "additionalProperties": False}
+
+
 _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "target": _ref("target"),
     "targets": lambda _: _many({"$ref": "#/definitions/target"}),
@@ -179,7 +189,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "object": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "objects": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "mapping": lambda _: {"type": "object"},
-    "choices": lambda _: {"type": "array", "items": {"type": "object"}},
+    "choices": lambda _: {"type": "array", "items": _choice()},
     "body": lambda _: {},
     "addedHosts": lambda _: {"type": "object", "additionalProperties": {"type": ["string", "object"]}},
     "capacity": lambda _: {"type": "object", "additionalProperties": {"type": "object"}},

@@ -1,4 +1,4 @@
-"""Words the story of a violation."""
+"""Words the walkthrough of a violation."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.bodies import as_json_data
 from cluster._experiments.history.run import InjectedFault, Run
-from cluster._experiments.report.story.selection import select
-from cluster._experiments.report.story.steps import Sent, Step, Steps
+from cluster._experiments.report.walkthrough.selection import select
+from cluster._experiments.report.walkthrough.steps import Sent, Step, Steps
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import decision_of
 from cluster._world.shown_states import State
@@ -23,11 +23,9 @@ _MOST_LINES = 3
 """Of one step, so many arrivals, decisions and kinds of messages are worded."""
 _MOST_FIELDS, _MOST_HOSTS = 10, 8
 _INDENT = " " * 15
-_FATES = {"loss": "lost", "delay": "delayed", "reorder": "delayed and may be overtaken", "duplicate": "repeated"}
-_DISKS = {"synced": ", loses what it has not synced", "torn": ", loses a part of what it has not synced"}
 
 
-class Story(NamedTuple):
+class Walkthrough(NamedTuple):
     """`steps` has the lines of each numbered step. `opening` has the states before the first."""
 
     opening: list[str]
@@ -43,18 +41,22 @@ class Story(NamedTuple):
         return [*lines, self.closing]
 
 
-def story_of(run: Run, verdict: Verdict) -> Story:
-    """Returns the story of a violated simulated run with added hosts. Secret values are masked."""
+def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
+    """Returns the walkthrough of a violated simulated run with added hosts. Secret values are masked."""
     run = run.for_showing()
     steps = Steps(run)
-    told = select(run, verdict, steps)
-    wording = _Wording(run, told)
-    too_many = f" The first {counted(len(told) - _MOST_STEPS, 'step')} of the story too." if told[_MOST_STEPS:] else ""
-    told = told[-_MOST_STEPS:]
-    others = sum(step.time <= told[-1].time for step in steps.all) - len(told) if told else 0
+    listed = select(run, verdict, steps)
+    wording = _Wording(run, listed)
+    too_many = (
+        f" The first {counted(len(listed) - _MOST_STEPS, 'step')} of the walkthrough too."
+        if listed[_MOST_STEPS:]
+        else ""
+    )
+    listed = listed[-_MOST_STEPS:]
+    others = sum(step.time <= listed[-1].time for step in steps.all) - len(listed) if listed else 0
     closing = f"The hosts made {counted(others, 'further step')} until then, which are left out.{too_many}"
-    opening = _states(told[0].before) if told else []
-    return Story(opening, [list(map(printable, wording.lines_of(step))) for step in told], closing)
+    opening = _states(listed[0].before) if listed else []
+    return Walkthrough(opening, [list(map(printable, wording.lines_of(step))) for step in listed], closing)
 
 
 def _states(states: Mapping[str, State]) -> list[str]:
@@ -63,14 +65,14 @@ def _states(states: Mapping[str, State]) -> list[str]:
 
 
 class _Wording:
-    def __init__(self, run: Run, told: Sequence[Step]) -> None:
+    def __init__(self, run: Run, listed: Sequence[Step]) -> None:
         self._secrets = run.secrets
-        self._bodies = {(sent[2], sent[7]): packed for sent, packed in run.bodies}
-        self._received = {sent for step in told for sent in step.received}
+        self._bodies = {(sent[2], sent[7]): packed for sent, packed in run.bodies or ()}
+        self._received = {sent for step in listed for sent in step.received}
 
     def lines_of(self, step: Step) -> list[str]:
         lines = list(self._events(step))
-        lines += [f"CHOICE: {_choice(fault)}" if "moment" in fault.args else _fault(fault) for fault in step.faults]
+        lines += map(_fault, step.faults)
         return [f"{step.time:7.3f} s  {lines[0]}", *lines[1:]]
 
     def _events(self, step: Step) -> Iterator[str]:
@@ -120,15 +122,23 @@ def _body(body: Any) -> str:
 def _change(old: Any, new: Any) -> str:
     """Words only the part of a list or a dict that differs."""
     if isinstance(old, list) and isinstance(new, list) and old and new:
-        same = next((at for at, pair in enumerate(zip(old, new, strict=False)) if pair[0] != pair[1]), None)
-        if same is None and len(new) > len(old):
-            return f"adds {brief_value(new[len(old) :])} at {len(old)}"
-        start = min(len(old), len(new)) if same is None else same
-        return f"from {start} on {brief_value(old[start:])} -> {brief_value(new[start:])}"
+        return _change_of_list(old, new)
     if isinstance(old, dict) and isinstance(new, dict) and old and new:
         keys = [key for key in {**old, **new} if key not in old or key not in new or old[key] != new[key]]
-        old, new = ({key: each[key] for key in keys if key in each} for each in (old, new))
+        old, new = _only(old, keys), _only(new, keys)
     return f"{brief_value(old)} -> {brief_value(new)}"
+
+
+def _change_of_list(old: list[Any], new: list[Any]) -> str:
+    shorter = min(len(old), len(new))
+    same = next((index for index in range(shorter) if old[index] != new[index]), shorter)
+    if same == len(old):
+        return f"gains {brief_value(new[same:])}"
+    return f"after {counted(same, 'item')}, {brief_value(old[same:])} -> {brief_value(new[same:])}"
+
+
+def _only(values: Mapping[Any, Any], keys: Sequence[Any]) -> dict[Any, Any]:
+    return {key: values[key] for key in keys if key in values}
 
 
 def _duration(seconds: float) -> str:
@@ -136,28 +146,7 @@ def _duration(seconds: float) -> str:
 
 
 def _fault(fault: InjectedFault) -> str:
-    return f"FAULT: {fault.text or fault.name}{_lasting(fault, ', for {}')}"
-
-
-def _lasting(fault: InjectedFault, form: str, otherwise: str = "") -> str:
-    return otherwise if fault.until is None else form.format(_duration(fault.until - fault.since))
-
-
-def _choice(fault: InjectedFault) -> str:
-    hosts = ", ".join(fault.targets)
-    if fault.action == "kill":
-        when = " just before a sync" if fault.args["event"] == "sync" else ""
-        disk = _DISKS.get(fault.args["disk"], "")
-        return f"{hosts} crashes{when}{disk}{_lasting(fault, ', and starts again after {}')}"
-    if fault.action == "pause":
-        return f"{hosts} stands still {_lasting(fault, 'for {}', 'from now on')}"
-    if fault.action == "isolate":
-        return f"{hosts} is cut off {_lasting(fault, 'for {}', 'from now on')}"
-    if fault.action == "clockJump":
-        by = fault.args["by"]
-        return f"the clocks of {hosts} jump ahead " + (f"by {_duration(by)}" if by else "to its next timeout")
-    fate = _FATES[fault.action]
-    if "messages" in fault.args:
-        return f"{_lasting(fault, 'for {}', 'from now on')}, {fault.args['messages']} are {fate}"
-    length = "" if fault.action == "loss" else _lasting(fault, ", by {}")
-    return f"its {fault.args['kinds'][0]} to {fault.targets[1]} is {fate}{length}"
+    if "choice" in fault.args:
+        return f"CHOICE: {fault.args['choice']}"
+    lasting = "" if fault.until is None else f", for {_duration(fault.until - fault.since)}"
+    return f"FAULT: {fault.text or fault.name}{lasting}"
