@@ -129,6 +129,10 @@ class Choice(NamedTuple):
             by = f", by {length}" if length else ""
             return f"its {self.at.name} to {self.at.to} is {_FATES[self.action]}{by}"
         hosts = ", ".join(self.hosts)
+        if self.action == ISOLATE and len(self.hosts) > 1:
+            return f"{hosts} are cut off from the others {lasting}"
+        if len(self.hosts) > 1:
+            hosts = f"each of {hosts}"
         if self.action == TIMEOUT:
             return f"the clocks of {hosts} jump ahead " + (f"by {length}" if self.seconds else "to the next timeout")
         if self.action != KILL:

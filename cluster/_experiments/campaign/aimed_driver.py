@@ -55,7 +55,7 @@ class AimedDriver(HuntDriver):
             return super()._shrink(executor, finding)
         attempt, trace = self.hunt.found[finding.kind]
         trial = trial_of(executor, self._job(), finding.kind, self._hunt_options.shrink_seconds)
-        shrinker = ChoiceShrinker(attempt, trace, self.hunt.planner.assumptions, trial)
+        shrinker = ChoiceShrinker(attempt, trace, self.hunt.planner, trial)
         shrinker.on_smaller = lambda best: self.on_smaller(shrinker.runs, self._scenario_of(best))
         is_complete = is_interrupted = False
         try:

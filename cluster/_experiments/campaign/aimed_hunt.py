@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from cluster._base.errors import UsageError
-from cluster._experiments.campaign import aimed_job
+from cluster._experiments.campaign import aimed_job, seeds
 from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.job import Job, Task, TaskResult
 from cluster._experiments.campaign.pool import Event, Executor
@@ -30,7 +30,8 @@ from cluster._experiments.search.shrinking import OutOfTime, Trial
 
 _LAG = 16
 _OPEN_PER_WORKER = 4
-_DRAWN_EVERY, _DRAWN_EVERY_WITH_OTHER_THEMES = 64, 2
+_DRAWN_EVERY, _RUNS_PER_SEED, _DRAWN_EVERY_WITH_OTHER_THEMES = 64, 5, 2
+"""One in so many runs is a drawn plan: as a rule, if the user has said how many seeds, and beside other themes."""
 
 
 def can_aim(scenario: Scenario) -> bool:
@@ -42,13 +43,16 @@ class AimedHunt(Hunt):
 
     def __init__(self, scenario: Scenario, job: Job, order: SeedOrder, workers: int, seconds: float) -> None:
         super().__init__(order, workers, seconds)
+        has_count = len(order.seeds) < seeds.MOST
         self.planner = Planner(assumptions_of(scenario), order.seeds.start)
         self.found: dict[str, tuple[Attempt, Trace]] = {}
         self.false_alarms = 0
         own = own_themes(scenario)
         self.untried_themes = [name for name in self.untried_themes if name not in own]
         has_others = len(allowed_themes(scenario)) > len(own)
-        self._drawn_every = _DRAWN_EVERY_WITH_OTHER_THEMES if has_others else _DRAWN_EVERY
+        usual = _RUNS_PER_SEED if has_count else _DRAWN_EVERY
+        self._drawn_every = _DRAWN_EVERY_WITH_OTHER_THEMES if has_others else usual
+        self._most_runs = self.planner.learning_runs + self._drawn_every * len(order.seeds)
         self._scenario, self._job = scenario, job
         self._drawn_seeds = self._within_assumptions(iter(order))
         self._planned = self._counted = 0
@@ -59,9 +63,16 @@ class AimedHunt(Hunt):
         """These runs wait until those before them have ended."""
         self._unlearned: deque[tuple[int, Attempt, Trace]] = deque()
 
-    def _within_assumptions(self, seeds: Iterator[int]) -> Iterator[int]:
+    @property
+    def doubt(self) -> str:
+        if doubt := super().doubt:
+            return doubt
+        has_struck = self.planner.struck or self.themes
+        return "" if has_struck else "the hunt has ended before it struck at anything; give it more time with --for"
+
+    def _within_assumptions(self, order: Iterator[int]) -> Iterator[int]:
         """A drawn plan counts a crash of all hosts as one fault, which `lanes` does not mean."""
-        for seed in seeds:
+        for seed in order:
             try:
                 faults = {move.fault for lane in draw(self._scenario, seed).lanes for move in lane}
             except UsageError:  # its run reports that
@@ -72,7 +83,7 @@ class AimedHunt(Hunt):
     def _feed(self, executor: Executor) -> None:
         tally = self.statistics
         is_over = self.is_hopeless or (self.until_first and self.findings) or tally.seconds >= self._seconds
-        while not is_over and self._planned < len(tally.seeds) and self._open < tally.workers * _OPEN_PER_WORKER:
+        while not is_over and self._planned < self._most_runs and self._open < tally.workers * _OPEN_PER_WORKER:
             needed = max(self._planned - _LAG, self.planner.needed_for(self._planned))
             if self._counted < needed:
                 break
@@ -89,7 +100,8 @@ class AimedHunt(Hunt):
     def _next_task(self) -> Task:
         number = self._planned
         self._planned += 1
-        is_drawn = number >= self.planner.learning_runs and not (number + 1) % self._drawn_every
+        searching = number + 1 - self.planner.learning_runs
+        is_drawn = searching > 0 and not searching % self._drawn_every
         if is_drawn and (seed := next(self._drawn_seeds, None)) is not None:
             self._numbers[seed] = number
             return Task(seed)

@@ -15,7 +15,6 @@ MOST_CELLS = 200_000
 """Further cells are not kept. Each takes about 300 bytes, besides the choices that it shares with others."""
 _RIVALS = 12
 """A pick takes the least used of so many random cells."""
-_MOST_CHOICES = 30
 
 
 @dataclass(slots=True)
@@ -58,14 +57,14 @@ class Corpus:
                 new += 1
         return new
 
-    def pick(self, rng: Random) -> Way | None:
+    def pick(self, rng: Random, most_choices: int) -> Way | None:
         """Returns a way to a rare cell. Small groups are preferred, since a rare cell means more in those."""
         if not self._groups:
             return None
         groups = list(self._groups.values())
         [group] = rng.choices(groups, [max(len(each), _RIVALS) ** -0.5 for each in groups])
         rivals = rng.choices(group, k=_RIVALS)
-        way = min((each for each in rivals if each.length <= _MOST_CHOICES), key=_cost, default=None)
+        way = min((each for each in rivals if each.length <= most_choices), key=_cost, default=None)
         if way is not None:
             way.picked += 1
         return way

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import math
+from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Literal, NamedTuple
 
@@ -20,7 +21,7 @@ class Tactic(NamedTuple):
     """Makes a move at the moments of a `label`, or at any, each time with this `chance`, and at most `uses` times.
 
     One that `follows` strikes only during another choice or just after it. Most mistakes need two things at once.
-    Shrinking may give it a `gap` to wait after the last choice, and `seconds` in place of its `length`."""
+    Shrinking may give it a `gap` to wait after the last choice, and a `model` of the choice to make."""
 
     label: Label | None
     move: str
@@ -30,7 +31,7 @@ class Tactic(NamedTuple):
     uses: int = 1
     follows: bool = False
     gap: float = 0.0
-    seconds: float | None = None
+    model: Choice | None = None
 
 
 class Scene(NamedTuple):
@@ -136,6 +137,32 @@ MOVES: Mapping[str, Move] = {
     "repeat-kind": Move(("repeat",), 0.8, _this_kind(choices.DUPLICATE), of_message=True),
     HURRY: Move(("clock-jump", "clock-drift"), 4.0, _on_target(choices.TIMEOUT)),
 }
+
+
+def in_milliseconds(seconds: float) -> float:
+    """Rounds down to the very number that a file's "9ms" is read as."""
+    return math.floor(seconds * 1000 + 1e-6) * 0.001
+
+
+def like(model: Choice, moment: Moment, cast: dict[str, str], hosts: Sequence[str]) -> Choice | None:
+    """Returns a choice of another run for this moment, or None if the moment's hosts have other parts already.
+
+    `cast` maps the hosts of that run to those that play their parts in this one, and gets the new ones."""
+    pairs = {model.at.host: moment.host, model.at.to: moment.to}
+    new = cast | pairs
+    if any(cast.get(name, actor) != actor for name, actor in pairs.items()) or len(set(new.values())) < len(new):
+        return None
+    for name in model.named_hosts():
+        free = [each for each in hosts if kind_of(each) == kind_of(name) and each not in new.values()]
+        new.setdefault(name, name if name in free or not free else free[0])
+    cast.update(new)
+
+    def renamed(names: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(cast[name] for name in names)
+
+    selected = model.messages
+    messages = selected and Messages(selected.kind, renamed(selected.senders), renamed(selected.receivers))
+    return model._replace(at=moment, hosts=renamed(model.hosts), messages=messages)
 
 
 def allowed_moves(assumptions: Assumptions) -> list[str]:

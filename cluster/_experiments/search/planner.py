@@ -37,7 +37,7 @@ _SCALES = {0.5: 2.0, 1.0: 6.0, 2.0: 1.5, 4.0: 0.2}
 """The patience is a guess, so each run multiplies it by one of these, with these weights."""
 _VARIED, _NOISY = 0.5, 0.5
 """These shares of the runs go on from a cell, and are noisy."""
-_MOST_NOISE = 60
+_MOST_NOISE, _MOST_REPEATED = 60, 30
 _LIGHT, _FOLLOWING = 5, 3
 """Noise is so many times as frequent if it hardly keeps the hosts from working, and if it follows another choice."""
 _TARGETS: dict[Target, float] = {"self": 6.0, "receiver": 2.5, "other": 1.5}
@@ -129,8 +129,10 @@ class Planner:
 
     # ── planning ─────────────────────────────────────────────────────────────────────────────────────────────
 
-    def plan(self, number: int) -> Attempt:
-        """Returns the attempt with this number, from 0: first the calm runs, then the probes."""
+    def plan(self, number: int, most: int = _MOST_NOISE + _MOST_REPEATED) -> Attempt:
+        """Returns the attempt with this number, from 0: first the calm runs, then the probes.
+
+        It has at most so many choices in all."""
         assumptions, seed = self.assumptions, self._seed + number
         if number < CALM_RUNS or not self.labels or not self._moves:
             seconds = max(assumptions.duration, min(_CALM_SECONDS, assumptions.span))
@@ -142,7 +144,7 @@ class Planner:
         is_noisy = rng.random() < _NOISY
         window = patience * (rng.uniform(3, 8) if is_noisy else rng.uniform(1, 4))
         self._family = self._draw_family(rng)
-        way = self.corpus.pick(rng) if rng.random() < _VARIED else None
+        way = self.corpus.pick(rng, min(most - 1, _MOST_REPEATED)) if rng.random() < _VARIED else None
         if way is None or way.time > assumptions.span:
             attempt = self._fresh(seed, window, patience, rng)
         else:
@@ -151,6 +153,7 @@ class Planner:
             attempt = attempt._replace(tactics=self._noise(rng), most=_MOST_NOISE)
         until = min(attempt.since + window, assumptions.span)
         return attempt._replace(
+            most=min(attempt.most, most - len(attempt.choices)),
             until=until,
             duration=round(until + 3.5 * patience, 2),
             settle=min(assumptions.settle, patience * rng.choice((0.3, 1.0)) * self._settling),
@@ -194,7 +197,8 @@ class Planner:
         level, tactics = rng.choice((0.01, 0.02, 0.05)), []
         for _ in range(rng.choice((3, 5, 8))):
             tactic = self._tactic(None, self._family, level, rng)
-            is_light = MOVES[tactic.move].of_message or tactic.length in ("instant", "brief")
+            is_short = tactic.length in ("instant", "brief") and tactic.move != CRASH_ALL
+            is_light = is_short or MOVES[tactic.move].of_message
             follows = rng.random() < 0.3
             chance = level * (_LIGHT if is_light else 1) * (_FOLLOWING if follows else 1)
             tactics.append(tactic._replace(chance=chance, uses=_MOST_NOISE, follows=follows))

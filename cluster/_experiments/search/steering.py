@@ -57,6 +57,7 @@ class Steering:
         """The label and the body of each message so far. Most are heartbeats that repeat."""
         self._left = [tactic.uses for tactic in attempt.tactics]
         self._added = 0
+        self._cast: dict[str, str] = {}
         self._has_resumed = False
         self._tactic: Tactic | None = None
         """The tactic whose choice is being made."""
@@ -235,20 +236,20 @@ class Steering:
         self._until_next += [made for made in lasting if self._rng.random() < 0.5]
 
     def _choose(self, moment: Moment, tactic: Tactic, now: float) -> Choice | None:
-        choice = moves.choice_at(moment, tactic, self._assumptions, self._rng)
+        if tactic.model is None:
+            choice = moves.choice_at(moment, tactic, self._assumptions, self._rng)
+        else:
+            choice = moves.like(tactic.model, moment, self._cast, self._assumptions.hosts)
         if choice is None or not self._is_possible(choice, tactic):
             return None
         for made in self._until_next:
             self._end_soon(made)
         self._until_next.clear()
         self._tactic, self._added = tactic, self._added + 1
-        if tactic.move == moves.STOP:
+        if tactic.move == moves.STOP or (choice.action == choices.LOSS and choice.is_of_one_message):
             return choice
-        seconds = self._seconds(tactic.length) if tactic.seconds is None else tactic.seconds
-        seconds = max(0.0, min(seconds, self._attempt.duration - now))
-        if choice.action == choices.LOSS and choice.is_of_one_message:
-            return choice
-        return choice._replace(seconds=math.floor(seconds * 1000 + 1e-6) / 1000)
+        seconds = self._seconds(tactic.length) if tactic.model is None else choice.seconds
+        return choice._replace(seconds=moves.in_milliseconds(max(0.0, min(seconds, self._attempt.duration - now))))
 
     def _is_possible(self, choice: Choice, tactic: Tactic) -> bool:
         in_force, assumptions, world = self._chooser.in_force, self._assumptions, self._chooser.world
@@ -280,7 +281,7 @@ class Steering:
         tactic = None if made.choice in self._attempt.choices else self._tactic
         self._origins[made] = self._position, self._label, tactic
         self._last_strike = self._now()
-        if tactic is None or tactic.seconds is not None or made.choice.seconds == UNTIL_HEALING:
+        if tactic is None or tactic.model is not None or made.choice.seconds == UNTIL_HEALING:
             return
         if tactic.length == "reaction":
             self._until_reactions[made] = self._rng.choice((1, 1, 2, 3, 5, 8, 13))
@@ -302,7 +303,7 @@ class Steering:
 
     def _end_soon(self, made: Made) -> None:
         """Ends a choice at its next whole millisecond."""
-        seconds = (math.floor((self._log.now() - made.since) * 1000) + 1) / 1000
+        seconds = moves.in_milliseconds(self._log.now() - made.since + 0.001)
         if made.until is None and seconds < made.choice.seconds:
             self._chooser.end_after(made, seconds)
 

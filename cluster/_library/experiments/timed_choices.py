@@ -13,7 +13,7 @@ import yaml
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.run import InjectedFault
+from cluster._experiments.history.run import AT_ONCE, InjectedFault
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.writer import scenario_to_dict
@@ -69,5 +69,5 @@ def _entry(choice: Choice, fault: InjectedFault, since: float) -> dict[str, Any]
 
 
 def _times(since: float, seconds: float) -> dict[str, float]:
-    lasting = {} if seconds == UNTIL_HEALING else {"for": round(max(seconds, _MARGIN), 3)}
+    lasting = {} if seconds == UNTIL_HEALING else {"for": round(max(seconds, 2 * AT_ONCE), 3)}
     return {"at": round(max(since, 0.0), 3)} | lasting

@@ -255,7 +255,7 @@ def test_the_debugger_stops_in_the_students_frame_and_a_run_that_holds_mentions_
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["run --seeds 2", "run --vary duration=1s,2s", "hunt --seeds 2"])
+@pytest.mark.parametrize("command", ["run --seeds 2", "run --vary duration=1s,2s", "hunt --seeds 0:2"])
 def test_many_runs_mention_a_task_that_died(tmp_path, command, capsys, monkeypatch):
     slip = SLIPS["heartbeats"]
     (tmp_path / "node.py").write_text(source_of(slip))

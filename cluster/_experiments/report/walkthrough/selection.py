@@ -4,7 +4,7 @@
    of the decisions and operations in a check's evidence.
 2. So is the step that has answered them, and the earlier senders if they have changed or decided something.
 3. A value that one of them has changed is also followed to its last change on each other host.
-4. Each fault is listed, each restart, and the first late message after a fault that has changed something.
+4. Each fault is listed. So are a restart and the first late message after a fault, if they change or decide something.
 5. From the first fault on, a host that takes a role which no other host has is listed, and so is a rare decision.
 """
 
@@ -36,7 +36,7 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
     earlier = [step for step in steps.all if step.time <= end]
     after = list(dropwhile(lambda step: not step.faults, earlier))
     chosen = {*named, *_first_late_messages(after)}
-    chosen.update(step for step in after if step.faults or step.is_start)
+    chosen.update(step for step in after if step.faults or (step.is_start and step.is_eventful))
     for step in named:
         chosen.update(_senders(step))
     if named and ending_rule(run) is not None:

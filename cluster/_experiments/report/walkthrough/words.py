@@ -10,6 +10,7 @@ from cluster._base.units import format_duration
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.bodies import as_json_data
+from cluster._experiments.history.host_states import broken_rules, states_at
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.walkthrough.selection import select
 from cluster._experiments.report.walkthrough.steps import Sent, Step, Steps
@@ -26,11 +27,11 @@ _INDENT = " " * 15
 
 
 class Walkthrough(NamedTuple):
-    """`steps` has the lines of each numbered step. `opening` has the states before the first."""
+    """`steps` has the lines of each numbered step. `opening` and `closing` have the states around them."""
 
     opening: list[str]
     steps: list[list[str]]
-    closing: str
+    closing: list[str]
 
     def lines(self) -> list[str]:
         if not self.steps:
@@ -38,7 +39,7 @@ class Walkthrough(NamedTuple):
         lines = list(self.opening)
         for number, (first, *others) in enumerate(self.steps, 1):
             lines += [f"{number:>2}. {first}", *(_INDENT + line for line in others)]
-        return [*lines, self.closing]
+        return [*lines, *self.closing]
 
 
 def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
@@ -46,22 +47,23 @@ def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
     run = run.for_showing()
     steps = Steps(run)
     listed = select(run, verdict, steps)
-    wording = _Wording(run, listed)
-    too_many = (
-        f" The first {counted(len(listed) - _MOST_STEPS, 'step')} of the walkthrough too."
-        if listed[_MOST_STEPS:]
-        else ""
-    )
-    listed = listed[-_MOST_STEPS:]
-    others = sum(step.time <= listed[-1].time for step in steps.all) - len(listed) if listed else 0
-    closing = f"The hosts made {counted(others, 'further step')} until then, which are left out.{too_many}"
-    opening = _states(listed[0].before) if listed else []
-    return Walkthrough(opening, [list(map(printable, wording.lines_of(step))) for step in listed], closing)
+    if not listed:
+        return Walkthrough([], [], [])
+    shown = listed[-_MOST_STEPS:]
+    others = sum(step.time <= shown[-1].time for step in steps.all) - len(shown)
+    closing = [f"The hosts made {counted(others, 'further step')} until then, which are left out."]
+    if len(listed) > _MOST_STEPS:
+        closing.append(f"Of the {len(listed)} that matter, only the last {_MOST_STEPS} are listed.")
+    if rules := broken_rules(run):
+        closing += _states("When the rule is broken", states_at(run, rules[0]))
+    wording = _Wording(run, shown)
+    lines = [list(map(printable, wording.lines_of(step))) for step in shown]
+    return Walkthrough(_states("Before the first step", shown[0].before), lines, closing)
 
 
-def _states(states: Mapping[str, State]) -> list[str]:
+def _states(when: str, states: Mapping[str, State]) -> list[str]:
     lines = [printable(f"    {host}: {brief_state(state)}") for host, state in states.items()]
-    return ["Before the first step, the hosts show this:", *lines[:_MOST_HOSTS]] if lines else []
+    return [f"{when}, the hosts show this:", *lines[:_MOST_HOSTS]] if lines else []
 
 
 class _Wording:
@@ -86,7 +88,9 @@ class _Wording:
             age = step.time - sent.time
             late = f", sent {_duration(age)} ago" if step.has_late_message and age > 0.003 else ""
             yield f"{step.host} gets {self._message(sent)} from {sent.sender}{late}"
-        if step.changes:
+        if step.changes and step.host not in step.before:
+            yield ", ".join(f"{name}: {brief_value(new)}" for name, (_, new) in step.changes.items())
+        elif step.changes:
             yield ", ".join(f"{name}: {_change(old, new)}" for name, (old, new) in step.changes.items())
         for note in step.decisions[-_MOST_LINES:]:
             yield own_words.sentence(decision_of(note[5]))
@@ -142,7 +146,7 @@ def _only(values: Mapping[Any, Any], keys: Sequence[Any]) -> dict[Any, Any]:
 
 
 def _duration(seconds: float) -> str:
-    return format_duration(round(seconds, 3)) if seconds >= 0.0005 else "no time"
+    return format_duration(round(seconds * 1000) * 0.001) if seconds >= 0.0005 else "no time"
 
 
 def _fault(fault: InjectedFault) -> str:

@@ -1,0 +1,207 @@
+"""The search finds what needs an exact moment, stays within the scenario's assumptions, and repeats."""
+
+import json
+
+import pytest
+import yaml
+
+import capstan
+from cluster._entrances.cli.main import main
+from cluster._experiments.campaign import aimed_job
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.context import RunEnvironment
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.hunt.realizing import faults_of, plan_of
+from cluster._experiments.report.summary import summary
+from cluster._experiments.report.walkthrough.words import walkthrough_of
+from cluster._experiments.scenario import files
+from cluster._experiments.search.abstraction import Abstraction
+from cluster._experiments.search.assumptions import assumptions_of
+from cluster._experiments.search.attempts import Attempt
+from cluster._experiments.search.planner import Planner
+from cluster._experiments.search.steering import Steering
+from cluster._world.choices import UNTIL_HEALING
+from tests.cluster.own_hosts.programs import run, scenario, write
+
+ISSUER = """
+async def issuer(host, syncs=False):
+    last = len(host.disk.read("issued"))
+    while True:
+        message = await host.receive("take")
+        last += 1
+        host.disk.append("issued", b"x")
+        if syncs:
+            await host.disk.sync("issued")
+        message.reply({"ticket": last, "password": "hunter2hunter2"})
+        await host.disk.sync("issued")
+        if last > 10**6:
+            host.send(message.sender, "sold-out")
+
+async def taker(host):
+    while True:
+        await asyncio.sleep(0.4)
+        try:
+            reply = await host.call("issuer-0", "take", timeout=0.3)
+        except TimeoutError:
+            continue
+        host.show(ticket=reply.body["ticket"])
+
+def unique(states):
+    tickets = [state["ticket"] for state in states.values()]
+    assert len(tickets) == len(set(tickets)), "two takers have one ticket"
+"""
+"""The issuer answers a fraction of a millisecond before its disk has synced, which no time of a timeline hits."""
+UNIQUE = [{"invariant": {"run": "node.py:unique"}}]
+
+
+def hosts(syncs=False):
+    return {
+        "issuer": {"run": "node.py:issuer", "args": {"syncs": syncs}},
+        "taker": {"run": "node.py:taker", "count": 2},
+    }
+
+
+def hunted(folder, nemesis, *, syncs=True, checks=UNIQUE):
+    write(folder, ISSUER)
+    file = scenario(folder, add=hosts(syncs), nemesis=nemesis, checks=checks)
+    document = yaml.safe_load(file.read_text())
+    del document["duration"], document["settle"]
+    file.write_text(yaml.safe_dump(document))
+    return file
+
+
+def attempts_of(file, count):
+    """Yields the first attempts of a search, each with its result and its trace."""
+    loaded = files.load(file)
+    plain, planner = aimed_job.without_nemesis(loaded), Planner(assumptions_of(loaded), 0)
+    for number in range(count):
+        attempt = planner.plan(number)
+        result, trace = aimed_job.make_attempt(plain, planner.assumptions, attempt)
+        planner.learn(attempt, trace)
+        yield attempt, result, trace
+
+
+def hunt(capsys, file, *options):
+    status = main(["hunt", str(file), "-o", "json", *options])
+    return status, json.loads(capsys.readouterr().out)
+
+
+@pytest.mark.slow
+def test_a_hunt_finds_a_crash_between_an_answer_and_its_sync_with_any_number_of_workers(tmp_path, capsys):
+    file, answers = hunted(tmp_path, {"hosts": ["issuer"]}, syncs=False), []
+    for jobs in ("1", "2"):
+        status, answer = hunt(capsys, file, "--jobs", jobs, "--for", "10m", "--first", "--out", str(tmp_path / jobs))
+        assert status == 1
+        answers.append((tmp_path / jobs / "1-invariant-unique/found.yaml").read_text())
+    assert answers[0] == answers[1]
+    [finding] = answer["findings"]
+    assert finding["shrunk"]["choices"] == 1
+    assert len(finding["shrunk"]["steps"]) <= 6
+    [choice] = files.load(finding["shrunk"]["file"]).choices
+    assert (choice.action, choice.hosts) == ("kill", ("issuer-0",))
+    assert capstan.run(finding["shrunk"]["file"]).outcome == "violated"
+
+
+@pytest.mark.slow
+def test_a_hunt_in_correct_code_says_what_it_never_reached(tmp_path, capsys):
+    status, answer = hunt(capsys, hunted(tmp_path, {"hosts": ["issuer"]}), "--jobs", "1", "--seeds", "6")
+    assert (status, answer["findings"]) == (0, [])
+    assert answer["search"]["neverReached"] == ["message `sold-out` (node.py:14)"]
+    assert "sync of issuer" in answer["search"]["struck"]
+    assert "clock-jump" in answer["search"]["leftOut"]
+    assert sum(answer["themes"].values()) == 6  # the seeds' own plans are still played
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("nemesis", "actions"),
+    [
+        ({"themes": ["crashes", "pauses"]}, {"kill", "pause", "delay"}),
+        ({"themes": ["messages"], "without": ["repeat"]}, {"loss", "delay", "reorder"}),
+        ({"trust": ["clocks", "timeouts"]}, {"kill", "duplicate"}),
+        ({"themes": ["crashes"], "trust": []}, {"kill", "timeout"}),
+    ],
+    ids=str,
+)
+def test_the_search_makes_only_the_choices_that_the_nemesis_allows(tmp_path, nemesis, actions):
+    file = hunted(tmp_path, {"hosts": ["issuer"], **nemesis})
+    made = [choice for _, _, trace in attempts_of(file, 40) for choice in trace.choices]
+    assert {choice.action for choice in made} == actions
+    assert {name for choice in made for name in choice.hosts} <= {"issuer-0"}
+
+
+def test_drawn_plans_respect_trusted_timeouts_too(tmp_path):
+    loaded = files.load(hunted(tmp_path, {"trust": ["clocks", "timeouts"]}))
+    drawn = {next(iter(entry)) for seed in range(12) for entry in faults_of(loaded, plan_of(loaded, seed))}
+    assert drawn == {"kill", "killAfter", "duplicate"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("nemesis", "most"), [({"lanes": 1}, 1), ({"lanes": 2, "themes": ["stops"]}, 2)], ids=str)
+def test_no_more_choices_are_in_force_than_there_are_lanes(tmp_path, nemesis, most):
+    counts = set()
+    for _, _, trace in attempts_of(hunted(tmp_path, nemesis), 30):
+        for one in trace.taken:
+            counts.add(sum(each.since <= one.since < each.until for each in trace.taken))
+            assert len(one.choice.hosts) <= 1 or one.choice.action == "isolate"
+            assert one.choice.seconds == UNTIL_HEALING or "themes" not in nemesis
+    assert max(counts) == most
+
+
+@pytest.mark.slow
+def test_the_choices_of_an_attempt_repeat_its_run_without_the_search(tmp_path):
+    file = hunted(tmp_path, {"trust": []})
+    loaded = files.load(file)
+    plain, compared = aimed_job.without_nemesis(loaded), 0
+    for attempt, _, _ in attempts_of(file, 25):
+        steering = Steering(attempt, assumptions_of(loaded))
+        first = aimed_job.with_choices(plain, attempt.seed, attempt.choices, 0.0, 0.0)
+        steered = simulate(first, attempt.seed, environment=RunEnvironment(steering=steering))
+        trace = steering.trace()
+        again = simulate(aimed_job.with_choices(plain, attempt.seed, trace.choices, trace.duration, 0.0), attempt.seed)
+        messages = [
+            [r for r in each.records if r[4] == "deliver" and r[0] < trace.duration] for each in (steered, again)
+        ]
+        assert messages[0] == messages[1], attempt
+        compared += len(trace.choices)
+    assert compared > 50
+
+
+def test_a_violation_of_a_short_run_counts_only_if_it_stays_with_the_whole_time(tmp_path):
+    (tmp_path / "rule.py").write_text("def many(states):\n    return max(s['ticket'] for s in states.values()) > 30\n")
+    loaded = files.load(hunted(tmp_path, "all", checks=[{"eventually": {"run": "rule.py:many"}}]))
+    short = Attempt(0, duration=1.0, settle=0.1, patience=0.2)
+    result, trace = aimed_job.make_attempt(aimed_job.without_nemesis(loaded), assumptions_of(loaded), short)
+    assert (result.findings, trace.false_alarm) == ((), True)
+
+
+def test_states_that_differ_only_in_their_numbers_and_hosts_are_one_cell():
+    def cell(*terms_and_logs):
+        abstraction = Abstraction([f"node-{number}" for number in range(3)])
+        for number, (term, log) in enumerate(terms_and_logs):
+            abstraction.update(f"node-{number}", "term", term)
+            abstraction.update(f"node-{number}", "log", log)
+        return list(abstraction.new_cells())[-1]
+
+    one_ahead = cell((3, [1]), (3, [1]), (4, [1, 4]))
+    assert cell((9, [1, 2, 9]), (8, [1, 2]), (8, [1, 2])) == one_ahead
+    assert cell((3, [1]), (3, [1]), (4, [2, 4])) != one_ahead
+    assert cell((4, [1]), (3, [1]), (3, [1, 4])) != one_ahead
+
+
+def test_a_violation_is_shown_as_steps_with_bodies_and_changes_but_no_secret(tmp_path):
+    crash = {"kill": "issuer-0", "at": "sync 3 of issuer-0", "for": 0, "disk": "synced"}
+    add = hosts() | {"taker": {"run": "node.py:taker", "count": 2}}
+    add["issuer"]["args"] |= {"password": "hunter2hunter2"}
+    code = ISSUER.replace("syncs=False", "syncs=False, password=''")
+    result = run(tmp_path, code, add=add, checks=UNIQUE, choices=[crash], seed=1)
+    assert result.outcome == "violated"
+    verdict = evaluate(result.run, files.load(tmp_path / "test.yaml").checks)
+    steps = [" / ".join(step) for step in walkthrough_of(result.run, verdict).steps]
+    assert "CHOICE: issuer-0 crashes just before a sync, loses what it has not synced" in " ".join(steps)
+    assert any("issuer-0 starts" in step for step in steps)
+    assert "gets take.reply {ticket: " in steps[-1]
+    assert "ticket: 1 -> 3" in steps[-1]
+    text = summary(result.run, verdict)
+    assert f"{len(steps):>2}. " in text
+    assert "hunter2" not in text
