@@ -138,7 +138,8 @@ class Choice(NamedTuple):
         if self.action != KILL:
             return f"{hosts} {'stands still' if self.action == PAUSE else 'is cut off'} {lasting}"
         when = " just before a sync" if self.at.event == SYNC else ""
-        again = f", and starts again {f'after {length}' if self.seconds else 'at once'}" if length else ""
+        later = f"after {length}" if self.seconds else "at once"
+        again = f", and starts again {later}" if length else ""
         return f"{hosts} crashes{when}{_DISKS[self.disk]}{again}"
 
 

@@ -29,7 +29,9 @@ def brief_value(value: Any) -> str:
         pairs = [f"{brief_value(key)}: {brief_value(value[key])}" for key in list(value)[-_MOST_ITEMS:]]
         return f"{{{_last_items(pairs, len(value))}}}"
     is_word = isinstance(value, str) and _WORD.fullmatch(value) and value not in ("None", "True", "False")
-    text = value if is_word else f"{value:.6g}" if type(value) is float and abs(value) < 1e6 else repr(value)
+    if type(value) is float and abs(value) < 1e6:
+        return f"{value:.6g}"
+    text = value if is_word else repr(value)
     return text if len(text) <= _LONGEST_TEXT else f"{text[:_LONGEST_TEXT]}..."
 
 

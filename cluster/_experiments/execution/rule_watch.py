@@ -184,7 +184,7 @@ class RuleWatch:
         try:
             watchdog.load(work, *(each.rule.guard for each in self._rules))
         except OwnCodeError as error:  # a rule that could be interrupted has this as its problem already
-            for each in (each for each in self._rules if each.is_being_asked):
+            for each in filter(lambda each: each.is_being_asked, self._rules):
                 each.row["problem"] = f"{error.place}: this call blocks, and cannot be interrupted"
                 self._break(f"the rule {each.row['name']} has blocked at {error.place}")
         if self.is_broken:

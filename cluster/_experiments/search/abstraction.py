@@ -92,7 +92,9 @@ def _alone(value: Any, host: str, hosts: Mapping[str, int]) -> int:
 
 
 def _words_in(value: Any) -> int:
-    parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else [value]
+    if isinstance(value, dict):
+        value = list(value.values())
+    parts = value if isinstance(value, list) else [value]
     return sum(number_of(str(part)) for part in islice(parts, MOST_NAMES) if is_word(part))
 
 

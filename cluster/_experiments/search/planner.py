@@ -200,7 +200,9 @@ class Planner:
             is_short = tactic.length in ("instant", "brief") and tactic.move != CRASH_ALL
             is_light = is_short or MOVES[tactic.move].of_message
             follows = rng.random() < 0.3
-            chance = level * (_LIGHT if is_light else 1) * (_FOLLOWING if follows else 1)
+            chance = level * _LIGHT if is_light else level
+            if follows:
+                chance *= _FOLLOWING
             tactics.append(tactic._replace(chance=chance, uses=_MOST_NOISE, follows=follows))
         return tuple(tactics)
 

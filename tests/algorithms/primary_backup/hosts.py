@@ -68,7 +68,7 @@ class Server:
         client, key, value = request["client"], request["key"], request.get("value")
         last_id, result = self.latest.get(client, (-1, None))
         if request["id"] <= last_id:
-            return result  # nobody waits any more for the answer to an older request
+            return result  # no clerk waits any more for the answer to an older request
         if request["f"] == "read":
             result = self.registers.get(key)
         elif request["f"] == "write":

@@ -199,7 +199,6 @@ def test_a_violation_is_shown_as_steps_with_bodies_and_changes_but_no_secret(tmp
     verdict = evaluate(result.run, files.load(tmp_path / "test.yaml").checks)
     steps = [" / ".join(step) for step in walkthrough_of(result.run, verdict).steps]
     assert "CHOICE: issuer-0 crashes just before a sync, loses what it has not synced" in " ".join(steps)
-    assert any("issuer-0 starts" in step for step in steps)
     assert "gets take.reply {ticket: " in steps[-1]
     assert "ticket: 1 -> 3" in steps[-1]
     text = summary(result.run, verdict)

@@ -21,7 +21,6 @@ from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.walkthrough.steps import Step, Steps
-from cluster._world.shown_states import STATE
 
 _MOST_HOPS = 4
 _MOST_OPERATIONS = 3
@@ -59,8 +58,7 @@ def _named_steps(run: Run, verdict: Verdict, steps: Steps) -> Iterator[Step]:
     if (event := verdict.failed_event) is not None:
         found = [steps.at(event.host, event.time)]
     elif (rule := ending_rule(run)) is not None:
-        notes = ((step, note) for step in steps.all for note in step.notes if note[4] == STATE)
-        found = (step for step, note in notes if rule.is_at(note))
+        found = (step for step in steps.all if any(map(rule.is_at, step.notes)))
     else:
         wrong = [each.finding for each in verdict.results if not each.as_expected]
         violated = [finding for finding in wrong if finding.outcome == "violated"]

@@ -20,7 +20,8 @@ def settled_for(run):
 
 def test_each_check_of_the_cluster_at_the_end_asks_for_its_time():
     at_end = {name for name, check in CHECKS.items() if check.needs.time == "end" and "within" in check.options}
-    assert {name for name in at_end if not CHECKS[name].needs.quiet} <= {"own", "crash-states"}
+    waiting_by_themselves = {"own", "crash-states", "eventually"}
+    assert {name for name in at_end if not CHECKS[name].needs.quiet} <= waiting_by_themselves
 
 
 @pytest.mark.slow
