@@ -17,7 +17,7 @@
   what: Servers do not recognize a request that a clerk repeats, and perform it again.
   source: MIT 6.824, lab on primary/backup key/value service (at-most-once semantics)
   replace:
-  - old: "        if request[\"id\"] <= last_id:\n            return result  # nobody waits any more for the answer to an older request\n"
+  - old: "        if request[\"id\"] <= last_id:\n            return result  # no clerk waits any more for the answer to an older request\n"
     new: ""
   by_hand:
     seed: 1
