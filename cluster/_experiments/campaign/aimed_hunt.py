@@ -134,6 +134,8 @@ class AimedHunt(Hunt):
             self.false_alarms += trace.false_alarm
         if trace is not None and result.findings and result.findings[0] not in self.findings:
             self.found[result.findings[0]] = attempt, trace
+        if trace is not None and trace.taken:  # early choices may keep every operation from being answered
+            result = replace(result, could_not_start=False)
         self._add(replace(result, seed=attempt.seed, parcel=b""))
 
     def _add(self, result: Result) -> None:

@@ -204,3 +204,22 @@ def test_a_violation_is_shown_as_steps_with_bodies_and_changes_but_no_secret(tmp
     text = summary(result.run, verdict)
     assert f"{len(steps):>2}. " in text
     assert "hunter2" not in text
+
+
+@pytest.mark.slow
+def test_choices_that_keep_every_operation_from_its_answer_leave_no_doubt(tmp_path, capsys):
+    code = """
+    async def run(host):
+        if host.boot == 1:
+            await asyncio.sleep(0.3)
+        while host.boot == 1:
+            message = await host.receive()
+            message.reply({"type": "ok", "value": message.sender + str(message.body["id"])})
+    """
+    write(tmp_path, code)
+    workload = {"type": "unique-ids", "client": {"hosts": "node"}}
+    nemesis = {"themes": ["crashes"]}
+    file = scenario(tmp_path, add={"node": "node.py"}, workload=workload, nemesis=nemesis, checks=[])
+    _, answer = hunt(capsys, file, "--jobs", "1", "--seeds", "4")
+    assert answer["search"]["struck"]
+    assert (answer["findings"], answer["untested"]) == ([], [])

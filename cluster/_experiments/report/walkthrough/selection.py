@@ -3,7 +3,8 @@
 1. The steps that the violation names are listed: the one that has broken an invariant or raised an exception, and those
    of the decisions and operations in a check's evidence.
 2. So is the step that has answered them, and the earlier senders if they have changed or decided something.
-3. A value that one of them has changed is also followed to its last change on each other host.
+3. For an invariant, the values that the last step has changed are followed to their last change on each other host.
+   So is each number in which one host differs from all others.
 4. Each fault is listed. So are a restart and the first late message after a fault, if they change or decide something.
 5. From the first fault on, a host that takes a role which no other host has is listed, and so is a rare decision.
 """
@@ -12,7 +13,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import dropwhile, pairwise
 
 from cluster._experiments.checkers.checker import Finding, Verdict
@@ -21,6 +22,7 @@ from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.walkthrough.steps import Step, Steps
+from cluster._world.shown_states import State
 
 _MOST_HOPS = 4
 _MOST_OPERATIONS = 3
@@ -39,7 +41,7 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
     for step in named:
         chosen.update(_senders(step))
     if named and ending_rule(run) is not None:
-        chosen.update(_same_values_elsewhere(named[0], earlier))
+        chosen.update(_same_values_elsewhere(named[0], earlier), _last_own_values(named[0].before, after))
     turns = {*filter(_takes_role, after), *_rare_decisions(after, earlier)} - chosen
     return _without_superseded(list(filter((chosen | turns).__contains__, earlier)), turns)
 
@@ -106,6 +108,16 @@ def _senders(step: Step) -> Iterator[Step]:
 def _same_values_elsewhere(step: Step, earlier: Sequence[Step]) -> Iterable[Step]:
     last = {each.host: each for each in earlier if each.changes.keys() & step.changes.keys()}
     return [each for each in last.values() if each.host != step.host and not each.is_start]
+
+
+def _last_own_values(states: Mapping[str, State], steps: Sequence[Step]) -> Iterator[Step]:
+    """Yields the steps since which a host has had a number that no other host shows under that name."""
+    last = {(step.host, name): step for step in steps for name in step.changes}
+    for (host, name), step in last.items():
+        value = step.changes[name][1]
+        others = [state[name] for other, state in states.items() if other != host and name in state]
+        if isinstance(value, int) and others and value not in others:
+            yield step
 
 
 def _first_late_messages(steps: Sequence[Step]) -> Iterator[Step]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -88,6 +89,8 @@ class _Wording:
             age = step.time - sent.time
             late = f", sent {_duration(age)} ago" if step.has_late_message and age > 0.003 else ""
             yield f"{step.host} gets {self._message(sent)} from {sent.sender}{late}"
+        if len(step.received) > _MOST_LINES:
+            yield f"{step.host} gets {counted(len(step.received) - _MOST_LINES, 'further message')}"
         if step.changes and step.host not in step.before:
             yield ", ".join(f"{name}: {brief_value(new)}" for name, (_, new) in step.changes.items())
         elif step.changes:
@@ -98,10 +101,13 @@ class _Wording:
 
     def _sendings(self, step: Step) -> Iterator[str]:
         """Prefers the messages that are lost, or that a later step gets."""
-        receivers: dict[str, list[str]] = {}
+        receivers: dict[str, Counter[str]] = {}
         for sent in sorted(step.sent, key=lambda sent: not (sent.is_lost or sent in self._received)):
-            receivers.setdefault(self._message(sent), []).append(sent.receiver + (" (lost)" if sent.is_lost else ""))
-        for message, names in list(receivers.items())[:_MOST_LINES]:
+            receivers.setdefault(self._message(sent), Counter())[
+                sent.receiver + (" (lost)" if sent.is_lost else "")
+            ] += 1
+        for message, counts in list(receivers.items())[:_MOST_LINES]:
+            names = [name if count == 1 else f"{name} {count} times" for name, count in counts.items()]
             yield f"sends {message} to {', '.join(sorted(names)[:_MOST_HOSTS])}"
         if len(receivers) > _MOST_LINES:
             yield f"sends {counted(len(receivers) - _MOST_LINES, 'other message')}"
