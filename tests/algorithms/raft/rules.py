@@ -32,7 +32,7 @@ def leader_completeness(states):
             log = state["log"]
             for index, (entry, term) in enumerate(committed):
                 if term < state["term"]:
-                    assert index < len(log) and log[index] == entry, f"{name} leads without entry {index + 1}"
+                    assert log[index : index + 1] == [entry], f"{name} leads without entry {index + 1}"
 
 
 def state_machine_safety(states):

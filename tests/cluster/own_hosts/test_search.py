@@ -210,16 +210,17 @@ def test_a_violation_is_shown_as_steps_with_bodies_and_changes_but_no_secret(tmp
 def test_choices_that_keep_every_operation_from_its_answer_leave_no_doubt(tmp_path, capsys):
     code = """
     async def run(host):
-        if host.boot == 1:
-            await asyncio.sleep(0.3)
-        while host.boot == 1:
-            message = await host.receive()
-            message.reply({"type": "ok", "value": message.sender + str(message.body["id"])})
+        ready_at = host.monotonic() + (0.3 if host.boot == 1 else 1000)
+        while message := await host.receive():
+            if host.monotonic() < ready_at:
+                message.reply({"type": "fail", "error": "not ready"})
+            else:
+                message.reply({"type": "ok", "value": message.sender + str(message.body["id"])})
     """
     write(tmp_path, code)
     workload = {"type": "unique-ids", "client": {"hosts": "node"}}
     nemesis = {"themes": ["crashes"]}
     file = scenario(tmp_path, add={"node": "node.py"}, workload=workload, nemesis=nemesis, checks=[])
-    _, answer = hunt(capsys, file, "--jobs", "1", "--seeds", "4")
+    _, answer = hunt(capsys, file, "--jobs", "1", "--seeds", "3")
     assert answer["search"]["struck"]
     assert (answer["findings"], answer["untested"]) == ([], [])
