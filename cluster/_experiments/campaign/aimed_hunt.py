@@ -25,7 +25,7 @@ from cluster._experiments.hunt.seed_order import SeedOrder
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.search.assumptions import CRASH_ALL, assumptions_of, own_themes
 from cluster._experiments.search.attempts import Attempt, Trace
-from cluster._experiments.search.planner import Planner
+from cluster._experiments.search.planner import CALM_RUNS, Planner
 from cluster._experiments.search.shrinking import OutOfTime, Trial
 
 _LAG = 16
@@ -134,11 +134,12 @@ class AimedHunt(Hunt):
             self.false_alarms += trace.false_alarm
         if trace is not None and result.findings and result.findings[0] not in self.findings:
             self.found[result.findings[0]] = attempt, trace
-        if trace is not None and trace.taken:  # early choices may keep every operation from being answered
-            result = replace(result, could_not_start=False)
         self._add(replace(result, seed=attempt.seed, parcel=b""))
 
     def _add(self, result: Result) -> None:
+        """The calm runs show whether the hosts work at all. Later, early faults may keep every answer away."""
+        if self._counted >= CALM_RUNS and not self.untested:
+            result = replace(result, could_not_start=False)
         self.statistics.add(result)
         if result.outcome != "holds":
             self.on_failure(result)
