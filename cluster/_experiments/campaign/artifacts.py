@@ -103,6 +103,8 @@ def _write(scenario: Scenario, seed: int, schedule: str, replay: str, path: Path
     began = datetime.now(UTC).isoformat(timespec="seconds")
     scenario, environment = for_seed(scenario, seed), RunEnvironment(replay=replay, started_at=began, schedule=schedule)
     run = simulate(scenario, scenario.seed, environment=environment)
+    if run.meta.interrupted:  # the simulator has taken the Ctrl-C, and half a run would pass for the finding's
+        raise KeyboardInterrupt
     verdict = evaluate(run, scenario.checks)
     if not (path / run_directory.SUMMARY).exists():
         run_directory.create(path, replace(run.meta, complete=False), scenario.text, scenario.place)

@@ -53,6 +53,10 @@ def _check_added_hosts(
         for name in sorted(given.keys() & {"hosts", "trust"}):
             reading.problems.add(given[name], "no hosts are added", "leave it out, or give `cluster` an `add`")
         return
+    late = [theme for theme in found.get("themes", ()) if theme in ("pauses", "partitions")]
+    if late and "timeouts" in found.get("trust", ()):
+        text = f"the theme `{late[0]}` lets timeouts end although a peer is up"
+        reading.problems.add(given["trust"], text, "leave out that theme, or do not trust `timeouts`")
     if "clocks" in found.get("trust", ()) and "clocks" in found.get("themes", ()):
         reading.problems.add(
             given["trust"], "the theme `clocks` sets clocks wrong", "leave `clocks` out of one of the two"

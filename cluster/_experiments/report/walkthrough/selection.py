@@ -2,10 +2,10 @@
 
 1. The steps that the violation names are listed: the one that has broken an invariant or raised an exception, and those
    of the decisions and operations in a check's evidence.
-2. So is the step that has answered them, and the earlier senders if they have changed or decided something.
+2. So are the steps that have sent their messages, and earlier senders if they have changed or decided something.
 3. For an invariant, the values that the last step has changed are followed to their last change on each other host.
    So is each number in which one host differs from all others.
-4. Each fault is listed. So are a restart and the first late message after a fault, if they change or decide something.
+4. Each fault is listed, with the restart and the first late message after it.
 5. From the first fault on, a host that takes a role which no other host has is listed, and so is a rare decision.
 """
 
@@ -24,7 +24,7 @@ from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.walkthrough.steps import Step, Steps
 from cluster._world.shown_states import State
 
-_MOST_HOPS = 4
+_MOST_HOPS, _MOST_SENDERS = 4, 2
 _MOST_OPERATIONS = 3
 _RARE = 2
 """A decision is rare if its rule was not used more often in the whole run."""
@@ -37,13 +37,31 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
     earlier = [step for step in steps.all if step.time <= end]
     after = list(dropwhile(lambda step: not step.faults, earlier))
     chosen = {*named, *_first_late_messages(after)}
-    chosen.update(step for step in after if step.faults or (step.is_start and step.is_eventful))
+    chosen.update(filter(_is_of_fault, after), _single_restarts(after))
     for step in named:
         chosen.update(_senders(step))
     if named and ending_rule(run) is not None:
-        chosen.update(_same_values_elsewhere(named[0], earlier), _last_own_values(named[0].before, after))
+        rivals = _same_values_elsewhere(named[0], earlier)
+        chosen.update(rivals, _last_own_values(named[0].before, after), _partners(rivals, named[0].host))
     turns = {*filter(_takes_role, after), *_rare_decisions(after, earlier)} - chosen
     return _without_superseded(list(filter((chosen | turns).__contains__, earlier)), turns)
+
+
+def _is_of_fault(step: Step) -> bool:
+    return bool(step.faults) or (step.is_start and step.is_eventful)
+
+
+def _single_restarts(steps: Sequence[Step]) -> Iterator[Step]:
+    """Where all hosts start at once, the words of the crash say enough."""
+    starts = [step for step in steps if step.is_start]
+    together = Counter(step.time for step in starts)
+    return (step for step in starts if together[step.time] == 1)
+
+
+def _partners(steps: Sequence[Step], host: str) -> Iterator[Step]:
+    """Yields the steps in which this host has sent what those steps got, as when two hosts have granted each other."""
+    for step in steps:
+        yield from (sent.step for sent in step.received if sent.step is not None and sent.sender == host)
 
 
 def _without_superseded(steps: Sequence[Step], optional: set[Step]) -> list[Step]:
@@ -96,16 +114,17 @@ def _serving(operation: Operation, steps: Steps) -> Step | None:
 
 
 def _senders(step: Step) -> Iterator[Step]:
-    for hop in range(_MOST_HOPS):
+    yield from filter(None, (sent.step for sent in step.received[:_MOST_SENDERS]))
+    for _ in range(_MOST_HOPS):
         sender = step.received[0].step if step.received else None
         if sender is None:
             return
-        if sender.is_eventful or (hop == 0 and sender.received):
+        if sender.is_eventful:
             yield sender
         step = sender
 
 
-def _same_values_elsewhere(step: Step, earlier: Sequence[Step]) -> Iterable[Step]:
+def _same_values_elsewhere(step: Step, earlier: Sequence[Step]) -> list[Step]:
     last = {each.host: each for each in earlier if each.changes.keys() & step.changes.keys()}
     return [each for each in last.values() if each.host != step.host and not each.is_start]
 
@@ -121,12 +140,15 @@ def _last_own_values(states: Mapping[str, State], steps: Sequence[Step]) -> Iter
 
 
 def _first_late_messages(steps: Sequence[Step]) -> Iterator[Step]:
-    is_due = False
+    """Yields one after each fault. Hosts that show nothing have no eventful steps, so any late message will do."""
+    groups: list[list[Step]] = []
     for step in steps:
-        if is_due and step.has_late_message and step.is_eventful:
-            is_due = False
-            yield step
-        is_due = is_due or bool(step.faults)
+        if groups and step.has_late_message:
+            groups[-1].append(step)
+        if step.faults:
+            groups.append([])
+    for late in filter(None, groups):
+        yield next((step for step in late if step.is_eventful), late[0])
 
 
 def _takes_role(step: Step) -> bool:

@@ -1,0 +1,67 @@
+"""The steps of a finding include the one that explains it, also if the hosts show and decide nothing."""
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._experiments.campaign import artifacts
+from cluster._experiments.campaign.shrink import FailingCase, ShrinkResult
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.report.walkthrough.words import walkthrough_of
+from cluster._experiments.scenario import files
+from tests.cluster.own_hosts.programs import run, scenario, write
+
+IDS = """
+async def run(host):
+    for number in range(10**9):
+        (await host.receive("generate")).reply({"type": "ok", "value": number})
+"""
+REGISTER = """
+async def front(host):
+    while message := await host.receive("read", "write"):
+        message.reply((await host.call("back-0", message.kind, message.body)).body)
+
+async def back(host):
+    value = None
+    while message := await host.receive():
+        value = message.body.get("value", value)
+        message.reply({"type": "ok", "value": value})
+"""
+
+
+def steps_of(folder, code, **sections):
+    result = run(folder, code, **sections)
+    assert result.outcome == "violated"
+    verdict = evaluate(result.run, files.load(folder / "test.yaml").checks)
+    return [" / ".join(step) for step in walkthrough_of(result.run, verdict).steps]
+
+
+def test_the_restart_of_a_host_that_shows_nothing_is_a_step(tmp_path):
+    workload = {"type": "unique-ids", "client": {"hosts": "node"}, "clients": 1}
+    crash = {"kill": "node-0", "at": "1s", "for": "50ms"}
+    steps = steps_of(tmp_path, IDS, add={"node": "node.py"}, workload=workload, checks=["unique-ids"], choices=[crash])
+    assert any("node-0 starts" in step for step in steps)
+
+
+def test_the_arrival_of_a_copy_is_a_step(tmp_path):
+    add = {"front": "node.py:front", "back": "node.py:back"}
+    workload = {"type": "register", "client": {"hosts": "front"}, "keys": 1, "options": {"swaps": 0}}
+    copy = {"duplicate": "write 1 from front-0 to back-0", "for": "1s"}
+    steps = steps_of(tmp_path, REGISTER, add=add, workload=workload, checks=["linearizable"], choices=[copy])
+    assert any("back-0 gets write" in step and " ago" in step for step in steps)
+
+
+def test_an_interrupted_run_does_not_pass_for_that_of_the_finding(tmp_path, monkeypatch):
+    def interrupt(*arguments):
+        raise KeyboardInterrupt
+
+    write(tmp_path, IDS)
+    found = files.load(scenario(tmp_path))
+    monkeypatch.setattr("cluster._world.sim.SimWorld.run", lambda world, work: (work.close(), interrupt()))
+    with pytest.raises(KeyboardInterrupt):
+        artifacts.save_minimal(found, ShrinkResult(FailingCase(found, 0), "own", 0, True, True, ""), tmp_path)
+
+
+def test_trusted_timeouts_refuse_a_theme_that_breaks_them(tmp_path):
+    write(tmp_path, IDS)
+    with pytest.raises(UsageError, match="nemesis.trust: the theme `pauses`"):
+        files.load(scenario(tmp_path, nemesis={"themes": ["pauses"], "trust": ["timeouts"]}))
