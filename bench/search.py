@@ -42,7 +42,7 @@ class _Case(NamedTuple):
 
 
 class _Hunt(NamedTuple):
-    """`steps` is None if nothing was found, or nothing was shrunk."""
+    """Holds the result of one hunt. `steps` is None if nothing was found, or nothing was shrunk."""
 
     seconds: float
     runs: int

@@ -32,6 +32,8 @@ MESSAGE_KIND = re.compile(r"[\w.:-]{1,60}", re.ASCII)
 WRONG_ANSWER = "workload/wrong-answer"
 """The kind of message by which a workload's client sends back the `problem` with the reply to its `call`. It is no
 MESSAGE_KIND, so no host of the user's can send it."""
+CALLER = "timeline"
+"""The host that sends the messages of a timeline's action `call`."""
 MOST_HOSTS = 200
 """Each is a process, and each machine of their own takes one of 255 addresses."""
 FIELDS = ("run", "at", "count", "args")

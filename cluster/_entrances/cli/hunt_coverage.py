@@ -10,7 +10,7 @@ from cluster._experiments.campaign.aimed_hunt import AimedHunt
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.scenario.added import added_hosts_of
 from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.search.moves import MOVES
+from cluster._experiments.search.assumptions import left_out
 from cluster._experiments.search.unreached import unreached
 
 _MOST_LISTED = 12
@@ -18,7 +18,6 @@ _MOST_LISTED = 12
 
 def coverage_data(hunt: AimedHunt, scenario: Scenario) -> dict[str, Any]:
     planner = hunt.planner
-    faults = dict.fromkeys(fault for move in MOVES.values() for fault in move.faults)
     return {
         "runs": planner.runs,
         "states": len(planner.corpus),
@@ -26,7 +25,7 @@ def coverage_data(hunt: AimedHunt, scenario: Scenario) -> dict[str, Any]:
         "struck": sorted(set(map(str, planner.struck))),
         "neverStruck": planner.unstruck(),
         "neverReached": unreached((hosts.file for hosts in added_hosts_of(scenario).values()), planner.labels),
-        "leftOut": [fault for fault in faults if fault not in planner.assumptions.faults],
+        "leftOut": left_out(planner.assumptions),
         "falseAlarms": hunt.false_alarms,
     }
 

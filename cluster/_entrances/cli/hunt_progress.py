@@ -111,7 +111,7 @@ class _Printer(ProgressPrinter):
         self._guessed: set[str] = set()
         self.survival: Survival | None = None
         self.coverage: Callable[[], dict[str, Any]] | None = None
-        """It returns what an aimed hunt has covered."""
+        """This function returns what an aimed hunt has covered."""
 
     def say(self, text: str) -> None:
         self.clear()

@@ -32,6 +32,8 @@ _LAG = 16
 _OPEN_PER_WORKER = 4
 _DRAWN_EVERY, _RUNS_PER_SEED, _DRAWN_EVERY_WITH_OTHER_THEMES = 64, 5, 2
 """One in so many runs is a drawn plan: as a rule, if the user has said how many seeds, and beside other themes."""
+_MOST_SKIPPED = 100
+"""If so many plans in a row lie outside the assumptions, the scenario is taken to have no others."""
 
 
 def can_aim(scenario: Scenario) -> bool:
@@ -39,7 +41,7 @@ def can_aim(scenario: Scenario) -> bool:
 
 
 class AimedHunt(Hunt):
-    """`found` has the attempt and the trace of each finding that the search has made, by its kind."""
+    """Plans runs and counts them. `found` has the attempt and the trace of each of the search's findings, by kind."""
 
     def __init__(self, scenario: Scenario, job: Job, order: SeedOrder, workers: int, seconds: float) -> None:
         super().__init__(order, workers, seconds)
@@ -72,13 +74,17 @@ class AimedHunt(Hunt):
 
     def _within_assumptions(self, order: Iterator[int]) -> Iterator[int]:
         """A drawn plan counts a crash of all hosts as one fault, which `lanes` does not mean."""
+        skipped = 0
         for seed in order:
             try:
                 faults = {move.fault for lane in draw(self._scenario, seed).lanes for move in lane}
             except UsageError:  # its run reports that
                 faults = set()
             if CRASH_ALL not in faults or CRASH_ALL in self.planner.assumptions.faults:
+                skipped = 0
                 yield seed
+            elif (skipped := skipped + 1) == _MOST_SKIPPED:
+                return
 
     def _feed(self, executor: Executor) -> None:
         tally = self.statistics

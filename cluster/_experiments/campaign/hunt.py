@@ -77,7 +77,7 @@ class Hunt(Campaign):
         self._undecided: dict[str, Result | None] = {}
         """The first run of each theme, or None once any run of it has had a verdict."""
         self.keep: Callable[[Finding], None] = lambda finding: None
-        """It gets each new finding before `on_finding`, and may give it its `replay`."""
+        """This callback gets each new finding before `on_finding`, and may give it its `replay`."""
         self.on_finding: Callable[[Finding], None] = lambda finding: None
         self._seconds = seconds
         self._waiting = iter(order)
@@ -135,7 +135,7 @@ class Hunt(Campaign):
             self._repeat_some(executor)
 
     def _repeat_some(self, executor: Executor) -> None:
-        """It comes after the search, since a pool of one worker has to start another process for a repetition."""
+        """Repeats runs after the search, since a pool of one worker has to start another process for that."""
         for result in self._to_repeat:
             self._repeat(executor, result)
         self._to_repeat.clear()

@@ -46,7 +46,7 @@ def _a_while(rng: Random) -> float:
 
 
 def _late(entries: Entries) -> Entries:
-    """Marks a fault that keeps a running host from answering in time. A scenario that trusts timeouts has none."""
+    """Marks a fault that lets a timeout end although the peer runs. A scenario that trusts timeouts has none."""
     return lambda rng, stage: [] if "timeouts" in stage.get("nemesis.trust", ()) else entries(rng, stage)
 
 
@@ -144,7 +144,7 @@ _FAULTS = {
         _late(_on_links("reorder", lambda rng: {"probability": 0.5, "window": rng.choice((0.05, 1.0))})),
     ),
     "clock-jump": Fault("A machine's wall clock is set wrong.", _clock_jump),
-    "clock-drift": Fault("A machine's clocks and timers run too fast or too slow.", _clock_drift),
+    "clock-drift": Fault("A machine's clocks and timers run too fast or too slow.", _late(_clock_drift)),
     "store-crash": Fault("A member of the store crashes, and starts again.", _on_store("kill")),
     "store-cut": Fault("A member of the store is cut off.", _on_store("isolate")),
 }

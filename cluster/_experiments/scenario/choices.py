@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from cluster._base import units
-from cluster._base.added_hosts import placed
+from cluster._base.added_hosts import CALLER, placed
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.actions import LONGEST
 from cluster._experiments.scenario.added import kind_in, machines_of
@@ -112,6 +112,7 @@ def _check_hosts(choice: Choice, shape: ClusterShape) -> None:
     added = placed(shape.add, *machines_of(shape))
     for name in choice.named_hosts():
         kind = kind_in(name, shape)
-        must_be_added = shape.add[kind].at != "workers" if kind else shape.only == "hosts" and "-client-" not in name
+        is_client = name == CALLER or "-client-" in name
+        must_be_added = shape.add[kind].at != "workers" if kind else shape.only == "hosts" and not is_client
         if must_be_added and name not in added:
             raise UsageError(f"there is no host {name!r}", remedy=suggest(name, added))

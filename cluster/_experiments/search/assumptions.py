@@ -11,6 +11,7 @@ from cluster._experiments.hunt import added_hosts
 from cluster._experiments.hunt.drawing import allowed_themes, possible_faults
 from cluster._experiments.scenario.added import machines_of
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.semantics import minimum_duration
 
 _SETTLE = 10.0
 _SHORTEST_TIMELINE = 5.0
@@ -21,8 +22,9 @@ CRASH_ALL = "crash-all"
 
 
 class Assumptions(NamedTuple):
-    """`hosts` are all added hosts, and `struck` those that may get faults. `faults` has names of hunt/added_hosts.py.
+    """Says what the search may do in a scenario.
 
+    `hosts` are all added hosts, and `struck` those that may get faults. `faults` has names of hunt/added_hosts.py.
     At most `lanes` choices are in force at a time, of which `stops` never end. None begins later than `span` seconds
     into the timeline. A violation counts only in a run that has at least `duration` and `settle`."""
 
@@ -46,6 +48,13 @@ class Assumptions(NamedTuple):
         return True
 
 
+def left_out(assumptions: Assumptions) -> list[str]:
+    """Returns the faults of added hosts that neither the search nor a drawn plan makes."""
+    catalogue = added_hosts.CATALOGUE
+    others = {*assumptions.faults, *catalogue.themes["store"].faults}
+    return [name for name in catalogue.faults if name not in others]
+
+
 def own_themes(scenario: Scenario) -> list[str]:
     """Returns the themes that the scenario allows and whose faults the search makes itself."""
     return [name for name in allowed_themes(scenario) if name in added_hosts.CATALOGUE.themes and name != "store"]
@@ -63,5 +72,6 @@ def assumptions_of(scenario: Scenario) -> Assumptions:
         faults.discard(CRASH_ALL)
     span = fields.get("for", scenario.seconds if "duration" in stated else math.inf)
     duration = max(scenario.seconds if "duration" in stated else 0.0, fields.get("for", 0.0)) or _SHORTEST_TIMELINE
+    duration = max(duration, minimum_duration(scenario.timeline))
     settle = scenario.settle if "settle" in stated else _SETTLE
     return Assumptions(hosts, struck, frozenset(faults), lanes, fields.get("lanes", _STOPS), span, duration, settle)

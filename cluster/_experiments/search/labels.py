@@ -15,7 +15,9 @@ _LONGEST_WORD = 16
 
 
 class Label(NamedTuple):
-    """`kind` is that of the host, `to` that of a message's receiver, and `shape` has the words of the detail."""
+    """Names a kind of moments.
+
+    `kind` is that of the host, `to` that of a message's receiver, and `shape` has the words of the detail."""
 
     event: str
     kind: str

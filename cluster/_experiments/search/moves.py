@@ -45,7 +45,7 @@ class Scene(NamedTuple):
 
 
 class Move(NamedTuple):
-    """It is allowed if any of the `faults` is. With `of_message` it needs a message between hosts as its moment."""
+    """A move is allowed if any of its `faults` is. With `of_message`, its moment is a message between hosts."""
 
     faults: tuple[str, ...]
     weight: float
@@ -135,7 +135,7 @@ MOVES: Mapping[str, Move] = {
     "reorder-kind": Move(_OUT_OF_ORDER, 1.2, _this_kind(choices.REORDER), of_message=True),
     "repeat": Move(("repeat",), 1.2, _this_message(choices.DUPLICATE), of_message=True),
     "repeat-kind": Move(("repeat",), 0.8, _this_kind(choices.DUPLICATE), of_message=True),
-    HURRY: Move(("clock-jump", "clock-drift"), 4.0, _on_target(choices.TIMEOUT)),
+    HURRY: Move(("clock-drift",), 4.0, _on_target(choices.TIMEOUT)),
 }
 
 

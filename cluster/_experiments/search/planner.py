@@ -73,7 +73,7 @@ class Planner:
         self.corpus = Corpus()
         self.labels: dict[Label, Known] = {}
         self.struck: Counter[Label] = Counter()
-        """The number of choices that were made at the moments of each label."""
+        """The number of choices that were made at the moments of each label, whatever their shapes."""
         self.patience = _LEAST_PATIENCE
         """The hosts wait about so long for each other. A deadline in a variable shows only in the probes."""
         self.runs = 0
@@ -118,8 +118,14 @@ class Planner:
                 known.runs += 1
                 known.times += seen.times
                 known.seconds += max(trace.duration, self.patience)
-        self.struck.update(each.label for each in trace.taken if each.label and each.tactic)
+        for each in trace.taken:
+            if each.label and each.tactic:
+                self._count_strike(each.label._replace(shape=""))
         self._settling = max(1.0, self._settling * (1.5 if trace.false_alarm else 0.98))
+
+    def _count_strike(self, label: Label) -> None:
+        if label in self.struck or len(self.struck) < _MOST_LABELS:
+            self.struck[label] += 1
 
     def _learn_routine(self, attempt: Attempt, trace: Trace) -> None:
         lasting = {label: seen for label, seen in trace.labels.items() if seen.last > attempt.duration * 0.6}

@@ -41,7 +41,7 @@ def size_of(trace: Trace) -> tuple[int, int, float]:
 
 
 class ChoiceShrinker:
-    """`best` is the smallest failing run so far, at any moment."""
+    """Shrinks one finding. At any moment, `best` is the smallest failing run so far."""
 
     def __init__(self, found: Attempt, trace: Trace, planner: Planner, trial: Trial) -> None:
         self.best = trace
@@ -180,7 +180,7 @@ class ChoiceShrinker:
         )
 
     def _some_of(self, taken: Sequence[Taken]) -> list[Taken]:
-        """Of many choices, those matter most that come last, or that are still in force at the last."""
+        """Draws a few choices. Among many, it prefers those that come last or are still in force at the last."""
         rng, last = self._rng, taken[-1]
         if len(taken) <= _MANY:
             dropped = rng.randrange(len(taken)) if len(taken) > 1 and rng.random() < 0.7 else -1

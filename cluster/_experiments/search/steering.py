@@ -35,7 +35,7 @@ _LAST_EVENT = "last event"
 
 
 class Steering:
-    """The `steering` of one run."""
+    """Steers one run, as the `steering` of its environment."""
 
     def __init__(self, attempt: Attempt, assumptions: Assumptions) -> None:
         self._attempt, self._assumptions = attempt, assumptions
@@ -303,6 +303,8 @@ class Steering:
 
     def _end_soon(self, made: Made) -> None:
         """Ends a choice at its next whole millisecond."""
+        if made.choice.action == choices.TIMEOUT:  # its seconds are those of a jump that has been made
+            return
         seconds = moves.in_milliseconds(self._log.now() - made.since + 0.001)
         if made.until is None and seconds < made.choice.seconds:
             self._chooser.end_after(made, seconds)

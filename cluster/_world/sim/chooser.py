@@ -247,7 +247,7 @@ class Chooser:
         self._note_hindrance(made, moment)
 
     def _note_hindrance(self, made: Made, moment: Moment) -> None:
-        """`why` finds the fault behind a silence by these notes. They have no length of a delay, which may change."""
+        """Notes the fault behind a silence for `why`. It leaves out the length of a delay, which may change."""
         boot = self._network.hosts[moment.host].boot
         if boot is None or boot.hindrances is None or made.choice.action == DUPLICATE:
             return

@@ -8,19 +8,23 @@ import yaml
 import capstan
 from cluster._entrances.cli.main import main
 from cluster._experiments.campaign import aimed_job
+from cluster._experiments.campaign.aimed_hunt import AimedHunt
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.hunt.realizing import faults_of, plan_of
+from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.walkthrough.words import walkthrough_of
-from cluster._experiments.scenario import files
+from cluster._experiments.scenario import files, writer
 from cluster._experiments.search.abstraction import Abstraction
-from cluster._experiments.search.assumptions import assumptions_of
-from cluster._experiments.search.attempts import Attempt
+from cluster._experiments.search.assumptions import Assumptions, assumptions_of, left_out
+from cluster._experiments.search.attempts import Attempt, Taken, Trace
+from cluster._experiments.search.labels import Label
+from cluster._experiments.search.moves import Tactic, allowed_moves
 from cluster._experiments.search.planner import Planner
 from cluster._experiments.search.steering import Steering
-from cluster._world.choices import UNTIL_HEALING
+from cluster._world.choices import UNTIL_HEALING, Choice, parse_moment
 from tests.cluster.own_hosts.programs import run, scenario, write
 
 ISSUER = """
@@ -128,6 +132,42 @@ def test_the_search_makes_only_the_choices_that_the_nemesis_allows(tmp_path, nem
     made = [choice for _, _, trace in attempts_of(file, 40) for choice in trace.choices]
     assert {choice.action for choice in made} == actions
     assert {name for choice in made for name in choice.hosts} <= {"issuer-0"}
+
+
+@pytest.mark.parametrize("nemesis", [{"trust": ["timeouts"]}, {"trust": [], "without": ["clock-drift"]}], ids=str)
+def test_wall_clocks_that_may_be_wrong_let_no_timer_end_early(tmp_path, nemesis):
+    assumptions = assumptions_of(files.load(hunted(tmp_path, {"themes": ["crashes"], **nemesis})))
+    assert "clock-jump" in assumptions.faults
+    assert "clock-drift" in left_out(assumptions)
+    assert allowed_moves(assumptions) == ["crash", "crash-all"]
+
+
+def test_a_finding_beside_a_timeline_is_a_file_that_can_be_read(tmp_path):
+    file = hunted(tmp_path, {"themes": ["crashes"]})
+    timeline = [{"call": "issuer-0", "kind": "take", "at": at} for at in ("1s", "20s")]
+    file.write_text(yaml.safe_dump(yaml.safe_load(file.read_text()) | {"timeline": timeline}))
+    loaded = files.load(file)
+    assumptions = assumptions_of(loaded)
+    crash = Choice("kill", parse_moment("take.reply 1 from issuer-0 to timeline"), 0.0, ("issuer-0",))
+    found = aimed_job.with_choices(aimed_job.without_nemesis(loaded), 0, [crash], assumptions.duration, 1.0)
+    file.write_text(writer.dump(found))
+    assert files.load(file).choices == (crash,)
+
+
+def test_a_hunt_stops_looking_for_drawn_plans_if_all_break_its_lanes(tmp_path):
+    nemesis = {"themes": ["crashes"], "without": ["crash", "crash-after-sending"], "lanes": 1, "for": "5s", "calm": 0}
+    loaded, seeds = files.load(hunted(tmp_path, nemesis)), iter(range(1000))
+    aimed = AimedHunt(loaded, None, order_of(loaded, range(2), "sim", is_count=False), 1, 1.0)
+    assert list(aimed._within_assumptions(seeds)) == []
+    assert next(seeds) == 100
+
+
+def test_countless_words_in_messages_do_not_grow_the_count_of_strikes():
+    planner = Planner(Assumptions(("node-0",), ("node-0",), frozenset({"crash"})), 0)
+    tactic, crash = Tactic(None, "crash", "self", "instant"), Choice("kill", parse_moment("1s"))
+    taken = [Taken(crash, 0, Label("message", "node", "put", "node", f"key={n}"), 0, 0, tactic) for n in range(50)]
+    planner.learn(Attempt(0, 1.0, 1.0, tactics=(tactic,)), Trace(0, tuple(taken), {}, {}, (), (), 0.0, 1.0))
+    assert list(planner.struck.values()) == [50]
 
 
 def test_drawn_plans_respect_trusted_timeouts_too(tmp_path):

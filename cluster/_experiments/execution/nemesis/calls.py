@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from cluster._base.added_hosts import CALLER
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._experiments.execution.context import gather_all
@@ -19,7 +20,6 @@ from cluster._world.host import Envelope
 from cluster._world.rpc import Rpc
 from cluster._world.rpc_batching import REPLY_SUFFIX
 
-CALLER = "timeline"
 TIMEOUT = 1.0
 """Seconds for which a call waits for its reply, unless its entry has `within`."""
 _LONGEST_REPLY = 2000

@@ -39,7 +39,9 @@ class Sent:
 
 @dataclass(slots=True, eq=False)
 class Step:
-    """`changes` maps each name to its value before and after the step. `before` has all hosts' states before it."""
+    """Holds what one host did after a message, a timer or its start.
+
+    `changes` maps each name to its value before and after the step. `before` has all hosts' states before it."""
 
     number: int
     time: float

@@ -22,13 +22,13 @@ from cluster._world.state_words import brief_state, brief_value
 
 _MOST_STEPS = 40
 _MOST_LINES = 3
-"""Of one step, so many arrivals, decisions and kinds of messages are worded."""
+"""A step shows at most so many arrivals, decisions and kinds of messages."""
 _MOST_FIELDS, _MOST_HOSTS = 10, 8
 _INDENT = " " * 15
 
 
 class Walkthrough(NamedTuple):
-    """`steps` has the lines of each numbered step. `opening` and `closing` have the states around them."""
+    """Holds the lines of each numbered step. `opening` and `closing` have the states around them."""
 
     opening: list[str]
     steps: list[list[str]]
