@@ -36,6 +36,8 @@ class Assumptions(NamedTuple):
     span: float = math.inf
     duration: float = _SHORTEST_TIMELINE
     settle: float = _SETTLE
+    without: frozenset[str] = frozenset()
+    """The names that `nemesis.without` has. A choice with one of them as its action is never made."""
 
     def allow(self, spans: Iterable[tuple[float, float]]) -> bool:
         """Returns whether choices that are in force during these times stay within the lanes."""
@@ -74,4 +76,5 @@ def assumptions_of(scenario: Scenario) -> Assumptions:
     duration = max(scenario.seconds if "duration" in stated else 0.0, fields.get("for", 0.0)) or _SHORTEST_TIMELINE
     duration = max(duration, minimum_duration(scenario.timeline))
     settle = scenario.settle if "settle" in stated else _SETTLE
-    return Assumptions(hosts, struck, frozenset(faults), lanes, fields.get("lanes", _STOPS), span, duration, settle)
+    stops, without = fields.get("lanes", _STOPS), frozenset(fields.get("without", ()))
+    return Assumptions(hosts, struck, frozenset(faults), lanes, stops, span, duration, settle, without)

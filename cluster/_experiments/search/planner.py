@@ -83,7 +83,9 @@ class Planner:
         self._moves = moves.allowed_moves(assumptions)
         self._family = self._moves
         """The moves of the run that is being planned."""
-        self._probed = _spread(assumptions.struck)[:_MOST_PROBES] if _PROBES.keys() & self._moves else []
+        probes = (action for move, action in _PROBES.items() if move in self._moves)
+        self._probing = next((action for action in probes if action not in assumptions.without), "")
+        self._probed = _spread(assumptions.struck)[:_MOST_PROBES] if self._probing else []
         self.learning_runs = CALM_RUNS + len(self._probed)
         self._routine: dict[Label, float] = {}
         self._longest_timer = _LEAST_PATIENCE
@@ -174,9 +176,8 @@ class Planner:
         return [name for name in self._moves if MOVES[name].sort in sorts] or self._moves
 
     def _probe(self, seed: int, host: str) -> Attempt:
-        action = next(action for move, action in _PROBES.items() if move in self._moves)
         since = round(min(2 * self.patience + 0.5, self.assumptions.span), 2)
-        choice = Choice(action, Moment(TIME, seconds=self._began + since), hosts=(host,))
+        choice = Choice(self._probing, Moment(TIME, seconds=self._began + since), hosts=(host,))
         seconds = min(_MOST_PATIENCE, max(2.5, 4 * self.patience))
         return Attempt(seed, since + seconds, self.patience, (choice,), patience=self.patience, routine=self._routine)
 

@@ -253,7 +253,7 @@ class Steering:
 
     def _is_possible(self, choice: Choice, tactic: Tactic) -> bool:
         in_force, assumptions, world = self._chooser.in_force, self._assumptions, self._chooser.world
-        if len(in_force) + self._chooser.listed_now >= assumptions.lanes:
+        if len(in_force) + self._chooser.listed_now >= assumptions.lanes or choice.action in assumptions.without:
             return False
         if tactic.move == moves.STOP:
             stops = [made for made in in_force if made.choice.action == choices.KILL]

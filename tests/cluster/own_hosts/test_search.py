@@ -121,6 +121,7 @@ def test_a_hunt_in_correct_code_says_what_it_never_reached(tmp_path, capsys):
     ("nemesis", "actions"),
     [
         ({"themes": ["crashes", "pauses"]}, {"kill", "pause", "delay"}),
+        ({"themes": ["pauses"], "without": ["delay"]}, {"pause"}),
         ({"themes": ["messages"], "without": ["repeat"]}, {"loss", "delay", "reorder"}),
         ({"trust": ["clocks", "timeouts"]}, {"kill", "duplicate"}),
         ({"themes": ["crashes"], "trust": []}, {"kill", "timeout"}),

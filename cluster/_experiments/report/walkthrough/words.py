@@ -52,7 +52,7 @@ def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
         return Walkthrough([], [], [])
     shown = listed[-_MOST_STEPS:]
     others = sum(step.time <= shown[-1].time for step in steps.all) - len(shown)
-    closing = [f"The hosts made {counted(others, 'further step')} until then, which are left out."]
+    closing = [f"This leaves out {counted(others, 'further step')} of the hosts until then."]
     if len(listed) > _MOST_STEPS:
         closing.append(f"Of the {len(listed)} that matter, only the last {_MOST_STEPS} are listed.")
     if rules := broken_rules(run):
