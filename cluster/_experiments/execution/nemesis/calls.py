@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 from functools import partial
 from typing import Any
-from weakref import WeakKeyDictionary
 
 from cluster._base.added_hosts import CALLER
 from cluster._base.errors import UsageError
@@ -23,9 +22,8 @@ from cluster._world.rpc_batching import REPLY_SUFFIX
 TIMEOUT = 1.0
 """Seconds for which a call waits for its reply, unless its entry has `within`."""
 _LONGEST_REPLY = 2000
-_Replies = dict[int, "asyncio.Future[Any]"]
-_OPEN_CALLS: WeakKeyDictionary[Rpc, _Replies] = WeakKeyDictionary()
-"""The calls of each connection by their ids. Several entries may call at once."""
+_OPEN_CALLS: dict[tuple[Rpc, int], asyncio.Future[Any]] = {}
+"""The calls that wait for a reply, by their connections and ids. Several entries may call at once."""
 
 
 async def call(act: ActionContext) -> ActionResult:
@@ -53,7 +51,7 @@ async def call(act: ActionContext) -> ActionResult:
         await gather_all(*map(call_one, running))
     else:
         for host in running:
-            rpc.serve_cast(kind + REPLY_SUFFIX, partial(_take_reply, _OPEN_CALLS.setdefault(rpc, {})))
+            rpc.serve_cast(kind + REPLY_SUFFIX, partial(_take_reply, rpc))
             rpc.host.bus.send(host, kind, act.arg("body"))
             outcomes[host] = f"was sent {kind}"
         rpc.host.bus.flush()
@@ -68,18 +66,17 @@ async def call(act: ActionContext) -> ActionResult:
 
 async def _call(rpc: Rpc, host: str, kind: str, body: Any, timeout: float) -> Any:
     """Returns the body of the reply. `Rpc.call` would wrap both bodies."""
-    replies = _OPEN_CALLS.setdefault(rpc, {})
-    rpc.serve_cast(kind + REPLY_SUFFIX, partial(_take_reply, replies))
+    rpc.serve_cast(kind + REPLY_SUFFIX, partial(_take_reply, rpc))
     number = rpc.host.bus.send(host, kind, body, timeout=timeout)
-    reply = replies[number] = asyncio.get_running_loop().create_future()
+    reply = _OPEN_CALLS[rpc, number] = asyncio.get_running_loop().create_future()
     try:
         async with asyncio.timeout(timeout):
             return await reply
     finally:
-        del replies[number]
+        del _OPEN_CALLS[rpc, number]
 
 
-def _take_reply(replies: _Replies, envelope: Envelope) -> None:
-    reply = replies.get(envelope.corr)
+def _take_reply(rpc: Rpc, envelope: Envelope) -> None:
+    reply = _OPEN_CALLS.get((rpc, envelope.corr))
     if reply is not None and not reply.done():
         reply.set_result(envelope.body)
