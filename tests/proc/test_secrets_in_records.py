@@ -149,7 +149,11 @@ def test_the_secrets_that_a_running_cluster_had_before_are_masked():
         cluster.run(
             "{capstan: 1, cluster: {masters: 1}, timeline: [{say: canary-encoded}], checks: [faults-hit]}", out="out"
         )
-    assert files_with_values(Path("out")) == {"scenario.yaml"}
+    # No replay repeats a running cluster, so its run keeps the bodies, in which the store sends the Secret around.
+    assert files_with_values(Path("out")) == {"scenario.yaml", "bodies.msgpack", "secrets.json"}
+    bodies = "".join(row["body"] or "" for row in capstan.load("out").rows("messages", bodies=True))
+    assert "***" in bodies
+    assert not has_value(bodies)
 
 
 def test_the_report_of_a_folder_of_an_earlier_release_is_masked():

@@ -32,7 +32,7 @@ checks: [{own: {name: seen, run: "count.py:clients"}}]
 @pytest.fixture(autouse=True)
 def here(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    Path("partition.yaml").write_text(re.search(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)[1])
+    Path("partition.yaml").write_text(re.search(r"`partition\.yaml`.*?```yaml\n(.*?)```", MANUAL, re.DOTALL)[1])
 
 
 def small(folder):

@@ -120,18 +120,18 @@ def test_a_hunt_in_correct_code_says_what_it_never_reached(tmp_path, capsys):
 @pytest.mark.parametrize(
     ("nemesis", "actions"),
     [
-        ({"themes": ["crashes", "pauses"]}, {"kill", "pause", "delay"}),
-        ({"themes": ["pauses"], "without": ["delay"]}, {"pause"}),
-        ({"themes": ["messages"], "without": ["repeat"]}, {"loss", "delay", "reorder"}),
-        ({"trust": ["clocks", "timeouts"]}, {"kill", "duplicate"}),
-        ({"themes": ["crashes"], "trust": []}, {"kill", "timeout"}),
+        ({"themes": ["crashes", "pauses"]}, ["delay", "kill", "pause"]),
+        ({"themes": ["pauses"], "without": ["delay"]}, ["pause"]),
+        ({"themes": ["messages"], "without": ["repeat"]}, ["delay", "loss", "reorder"]),
+        ({"trust": ["clocks", "timeouts"]}, ["duplicate", "kill"]),
+        ({"themes": ["crashes"], "trust": []}, ["kill", "timeout"]),
     ],
     ids=str,
 )
 def test_the_search_makes_only_the_choices_that_the_nemesis_allows(tmp_path, nemesis, actions):
     file = hunted(tmp_path, {"hosts": ["issuer"], **nemesis})
     made = [choice for _, _, trace in attempts_of(file, 40) for choice in trace.choices]
-    assert {choice.action for choice in made} == actions
+    assert sorted({choice.action for choice in made}) == actions
     assert {name for choice in made for name in choice.hosts} <= {"issuer-0"}
 
 
