@@ -154,6 +154,10 @@ def test_a_host_that_fails_at_its_start_leaves_the_error_and_the_prompt(tab):
     tab.sees("#mistakes", "node-2 ended: node.py:3: AttributeError")
     enter(tab, "status")
     tab.sees("#transcript", "node-2 has ended by itself")
+    tab.type("#line", "restart no")
+    tab.press("#view-files")
+    tab.press("#view-cluster")
+    assert tab.ask("document.querySelector('#line').value") == "restart no"
 
 
 @pytest.mark.soak  # each waits out a limit; tests/cluster/entrances/browser/test_mistakes.py has the parts

@@ -28,7 +28,7 @@ async def run(host):
 `;
 
 const site = await (await fetch("site.json")).json();
-const own = { progress: 0, code: null, blocked: "", saved: {}, prediction: {}, file: { name: "node.py", text: HOST }, typed: [] };
+const own = { progress: 0, code: null, blocked: "", saved: {}, prediction: {}, file: { name: "node.py", text: HOST }, typed: [], line: "" };
 const waiting = new Map();
 let [worker, receive, requests, link, hasCode] = [null, null, 0, "", false];
 
@@ -222,23 +222,24 @@ async function type(line) {
   return ask("type", { text: line }).catch((error) => update({ notice: { text: error.message, tone: "fail" } }));
 }
 
+// The prompt changes its place when a cluster has come up, so what is half typed is kept outside of its field.
 export class Prompt extends Component {
   render() {
     const submit = (event) => {
       event.preventDefault();
       const field = event.target.elements.line;
       if (field.value.trim()) type(field.value);
-      [field.value, this.back] = ["", 0];
+      [field.value, own.line, this.back] = ["", "", 0];
     };
     const onKeyDown = ({ key, target }) => {
       if (key !== "ArrowUp" && key !== "ArrowDown") return;
       this.back = Math.max(0, Math.min(own.typed.length, (this.back || 0) + (key === "ArrowUp" ? 1 : -1)));
-      target.value = this.back ? own.typed.at(-this.back) : "";
+      own.line = target.value = this.back ? own.typed.at(-this.back) : "";
     };
     return html`<${Card} id="prompt" title="Commands" tools=${model.live.busy && html`<button id="interrupt" onClick=${() => ask("interrupt")}>Interrupt</button>`}>
       ${model.live.transcript && html`<${Text} id="transcript" label="Output" text=${model.live.transcript} fromEnd />`}
       <form onSubmit=${submit}><input id="line" name="line" aria-label="A command" placeholder="create deployment web --image nginx --replicas 3"
-        autocomplete="off" spellcheck=${false} onKeyDown=${onKeyDown} /></form><//>`;
+        value=${own.line} onInput=${({ target }) => { own.line = target.value; }} autocomplete="off" spellcheck=${false} onKeyDown=${onKeyDown} /></form><//>`;
   }
 }
 
