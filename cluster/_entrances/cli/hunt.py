@@ -102,8 +102,6 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         return hunt_real.start(scenario, chosen, limit, flags, is_count=is_count, as_json=output == "json")
     chosen, limit = _limits(scenario, flags, _DEFAULT_SECONDS)
     shrink = parse_duration(flags["shrink"], place="--shrink-for") if flags["shrink"] else _DEFAULT_SECONDS
-    if flags["directory"] and not shrink:
-        raise UsageError("nothing is written without shrinking", place="--out", remedy="leave out --shrink-for 0")
     parse_schedule(flags["schedule"], 0)
     order = CampaignOptions(
         file,
@@ -126,7 +124,10 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     options = HuntOptions(
         order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), flags["until_first"], is_count
     )
-    return hunt_progress.run(scenario, _aimed(scenario, options, flags), opening, notes, of_manifests=of_manifests)
+    options = _aimed(scenario, options, flags)
+    if flags["directory"] and not shrink and not options.is_aimed:
+        raise UsageError("nothing is written without shrinking", place="--out", remedy="leave out --shrink-for 0")
+    return hunt_progress.run(scenario, options, opening, notes, of_manifests=of_manifests)
 
 
 def _aimed(scenario: Scenario, options: HuntOptions, flags: dict[str, Any]) -> HuntOptions:

@@ -37,7 +37,7 @@ def coverage_lines(data: dict[str, Any]) -> list[str]:
         f"covered: {states}, of which the last came in aimed run {data['lastNewState']:,} of {data['runs']:,}",
         f"struck at {len(data['struck'])} of {counted(kinds, 'kind')} of messages, decisions, changes and syncs",
         *_listed("never struck", data["neverStruck"]),
-        *_listed("never reached", data["neverReached"]),
+        *_listed("never reached in an aimed run", data["neverReached"]),
         *_listed("faults that `nemesis` leaves out", data["leftOut"]),
     ]
     if data["falseAlarms"]:

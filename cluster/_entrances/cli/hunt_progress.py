@@ -164,9 +164,10 @@ def _notes(hunt: Hunt) -> list[str]:
 
 def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_manifests: bool = False) -> list[str]:
     tally = hunt.statistics
+    again = [] if hunt.doubtful_seed is None else [f"    {replay(hunt.doubtful_seed)}"]
     if tally.done and len(hunt.untested) == tally.done:
         first = hunt.untested[0]
-        return [f"unknown: no run tested anything; seed {first.seed}: {first.reason}", f"    {replay(first.seed)}"]
+        return [f"unknown: no run tested anything; seed {first.seed}: {first.reason}", *again]
     is_short = of_manifests and not tally.divergences and all(f.is_about_application for f in hunt.findings.values())
     lines = [_invariants_in_short(hunt)] if is_short else _search_lines(hunt, brief=brief)
     lines += untried_lines(hunt)
@@ -182,11 +183,10 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
     if hunt.untested:
         first = hunt.untested[0]
         lines.append(f"unknown: {counted(len(hunt.untested), 'run')} tested nothing; seed {first.seed}: {first.reason}")
-        lines.append(f"    {replay(first.seed)}")
+        lines += again
     elif hunt.outcome == "unknown":
         lines.append(f"unknown: {hunt.doubt}")
-        if hunt.doubtful_seed is not None and not tally.interrupted:
-            lines.append(f"    {replay(hunt.doubtful_seed)}")
+        lines += [] if tally.interrupted else again
     return lines
 
 

@@ -63,6 +63,7 @@ class AimedHunt(Hunt):
         """The number of the run that plays each drawn seed."""
         self._ended: dict[int, Result] = {}
         """These runs wait until those before them have ended."""
+        self._lost_attempts: list[Result] = []
         self._unlearned: deque[tuple[int, Attempt, Trace]] = deque()
 
     @property
@@ -71,6 +72,13 @@ class AimedHunt(Hunt):
             return doubt
         has_struck = self.planner.struck or self.themes
         return "" if has_struck else "the hunt has ended before it struck at anything; give it more time with --for"
+
+    @property
+    def doubtful_seed(self) -> int | None:
+        """A seed repeats its drawn plan, and not the choices of an attempt that was lost."""
+        if self.untested and self.untested[0] in self._lost_attempts:
+            return None
+        return super().doubtful_seed
 
     def _within_assumptions(self, order: Iterator[int]) -> Iterator[int]:
         """A drawn plan counts a crash of all hosts as one fault, which `lanes` does not mean."""
@@ -140,7 +148,10 @@ class AimedHunt(Hunt):
             self.false_alarms += trace.false_alarm
         if trace is not None and result.findings and result.findings[0] not in self.findings:
             self.found[result.findings[0]] = attempt, trace
-        self._add(replace(result, seed=attempt.seed, parcel=b""))
+        result = replace(result, seed=attempt.seed, parcel=b"")
+        if trace is None:
+            self._lost_attempts.append(result)
+        self._add(result)
 
     def _add(self, result: Result) -> None:
         """The calm runs show whether the hosts work at all. Later, early faults may keep every answer away."""

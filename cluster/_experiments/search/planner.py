@@ -90,7 +90,8 @@ class Planner:
         self._routine: dict[Label, float] = {}
         self._longest_timer = _LEAST_PATIENCE
         self._reactions: list[float] = []
-        self._began = 0.0
+        self._calm_seed, self._began = seed, 0.0
+        """The probes repeat a calm run until they strike, since a cluster's boot takes another time with each seed."""
         self._settling = 1.0
         """The factor for `settle`. It grows while short runs give false alarms."""
 
@@ -133,7 +134,7 @@ class Planner:
         lasting = {label: seen for label, seen in trace.labels.items() if seen.last > attempt.duration * 0.6}
         self._routine = self._routine | {label: seen.times / attempt.duration for label, seen in lasting.items()}
         self._longest_timer = max([self._longest_timer, *(each for each in trace.timers if each <= _MOST_PATIENCE)])
-        self._began = trace.began
+        self._calm_seed, self._began = trace.seed, trace.began
 
     # ── planning ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -146,7 +147,7 @@ class Planner:
             seconds = max(assumptions.duration, min(_CALM_SECONDS, assumptions.span))
             return Attempt(seed, seconds, min(assumptions.settle, 1.0))
         if number < self.learning_runs:
-            return self._probe(seed, self._probed[number - CALM_RUNS])
+            return self._probe(self._probed[number - CALM_RUNS])
         rng = Random(f"{self._seed}/search/{number}")
         patience = self.patience * _weighted(_SCALES, rng)
         is_noisy = rng.random() < _NOISY
@@ -175,11 +176,12 @@ class Planner:
         sorts = [sort for sort in moves.SORTS if rng.random() < 0.6]
         return [name for name in self._moves if MOVES[name].sort in sorts] or self._moves
 
-    def _probe(self, seed: int, host: str) -> Attempt:
+    def _probe(self, host: str) -> Attempt:
         since = round(min(2 * self.patience + 0.5, self.assumptions.span), 2)
         choice = Choice(self._probing, Moment(TIME, seconds=self._began + since), hosts=(host,))
         seconds = min(_MOST_PATIENCE, max(2.5, 4 * self.patience))
-        return Attempt(seed, since + seconds, self.patience, (choice,), patience=self.patience, routine=self._routine)
+        calm = Attempt(self._calm_seed, since + seconds, self.patience, patience=self.patience, routine=self._routine)
+        return calm._replace(choices=(choice,))
 
     def _fresh(self, seed: int, window: float, patience: float, rng: Random) -> Attempt:
         """The first tactic aims at something that a calm run has, and the run begins to strike shortly before that."""

@@ -9,6 +9,7 @@ import capstan
 from cluster._entrances.cli.main import main
 from cluster._experiments.campaign import aimed_job
 from cluster._experiments.campaign.aimed_hunt import AimedHunt
+from cluster._experiments.campaign.result import unknown
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
@@ -265,3 +266,25 @@ def test_choices_that_keep_every_operation_from_its_answer_leave_no_doubt(tmp_pa
     _, answer = hunt(capsys, file, "--jobs", "1", "--seeds", "3")
     assert answer["search"]["struck"]
     assert (answer["findings"], answer["untested"]) == ([], [])
+
+
+def test_a_probe_repeats_a_calm_run_until_it_strikes(tmp_path):
+    *_, (calm, _, _), (probe, _, trace) = attempts_of(hunted(tmp_path, "all"), 3)
+    assert probe.seed == calm.seed
+    assert [each.since > 0 for each in trace.taken] == [True]
+
+
+def test_no_seed_is_offered_to_repeat_an_attempt_whose_worker_has_died(tmp_path):
+    loaded = files.load(hunted(tmp_path, "all"))
+    aimed = AimedHunt(loaded, None, order_of(loaded, range(2), "sim", is_count=False), 1, 1.0)
+    aimed._attempts[0] = aimed.planner.plan(0)
+    aimed._count_run(None, 0, unknown(0, "the worker has died"))
+    assert (aimed.outcome, aimed.doubtful_seed) == ("unknown", None)
+
+
+@pytest.mark.slow
+def test_a_finding_is_written_to_the_named_folder_without_shrinking(tmp_path, capsys):
+    file, options = hunted(tmp_path, {"hosts": ["issuer"]}, syncs=False), ["--for", "10m", "--first", "--jobs", "1"]
+    assert hunt(capsys, file, *options, "--shrink-for", "0", "--out", str(tmp_path / "out"))[0] == 1
+    [found] = (tmp_path / "out").glob("*/*")
+    assert capstan.run(found).outcome == "violated"
