@@ -65,3 +65,49 @@ def test_trusted_timeouts_refuse_a_theme_that_breaks_them(tmp_path):
     write(tmp_path, IDS)
     with pytest.raises(UsageError, match="nemesis.trust: the theme `pauses`"):
         files.load(scenario(tmp_path, nemesis={"themes": ["pauses"], "trust": ["timeouts"]}))
+
+
+def test_a_crash_after_the_write_that_it_loses_is_a_step(tmp_path):
+    code = """
+    async def run(host):
+        items = []
+        while message := await host.receive():
+            if message.kind == "enqueue":
+                items.append(message.body["value"])
+            is_final = message.kind == "dequeue" and "final" in message.sender
+            message.reply({"type": "ok", "value": items.pop(0) if is_final and items else None})
+    """
+    workload = {"type": "queue", "client": {"hosts": "node"}, "clients": 1}
+    crash = {"kill": "node-0", "at": "1900ms", "for": "50ms"}
+    steps = steps_of(tmp_path, code, add={"node": "node.py"}, workload=workload, checks=["queue"], choices=[crash])
+    assert any("CHOICE: node-0 crashes" in step for step in steps)
+    assert any("node-0 starts" in step for step in steps)
+
+
+@pytest.mark.parametrize(
+    ("handling", "last"),
+    [
+        ("message.reply()", "b-0 wakes up / leads: False -> True"),
+        ("pass", "b-0 gets ping from a-0 / waits 1ms, for its disk or a timer / leads: False -> True"),
+    ],
+)
+def test_what_a_timer_does_just_after_a_message_is_not_told_as_its_answer(tmp_path, handling, last):
+    code = f"""
+    async def a(host):
+        await asyncio.sleep(1)
+        host.send("b-0", "ping")
+
+    async def b(host):
+        host.show(leads=False)
+        message = await host.receive()
+        {handling}
+        await asyncio.sleep(0.001)
+        host.show(leads=True)
+
+    def nobody_leads(states):
+        assert not states["b-0"]["leads"]
+    """
+    add, checks = {"a": "node.py:a", "b": "node.py:b"}, [{"invariant": {"run": "node.py:nobody_leads"}}]
+    steps = steps_of(tmp_path, code, add=add, checks=checks)
+    assert steps[-1].endswith(last)
+    assert any("b-0 gets ping" in step for step in steps)

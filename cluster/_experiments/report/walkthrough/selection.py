@@ -5,7 +5,8 @@
 2. So are the steps that have sent their messages, and earlier senders if they have changed or decided something.
 3. For an invariant, the values that the last step has changed are followed to their last change on each other host.
    So is each number in which one host differs from all others.
-4. Each fault is listed, with the restart and the first late message after it.
+4. Each fault is listed, with the restart and the first late message after it. A check of the end, such as that for lost
+   writes, may name only steps before the fault. So later choices are listed too, and later faults if no other is.
 5. From the first fault on, a host that takes a role which no other host has is listed, and so is a rare decision.
 """
 
@@ -44,7 +45,19 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
         rivals = _same_values_elsewhere(named[0], earlier)
         chosen.update(rivals, _last_own_values(named[0].before, after), _partners(rivals, named[0].host))
     turns = {*filter(_takes_role, after), *_rare_decisions(after, earlier)} - chosen
-    return _without_superseded(list(filter((chosen | turns).__contains__, earlier)), turns)
+    listed = _without_superseded(list(filter((chosen | turns).__contains__, earlier)), turns)
+    if ending_rule(run) is None and verdict.failed_event is None:
+        listed += _later_faults(steps.all[len(earlier) :], only_choices=bool(after))
+    return listed
+
+
+def _later_faults(steps: Sequence[Step], *, only_choices: bool) -> list[Step]:
+    def is_listed(step: Step) -> bool:
+        return any("choice" in fault.args or not only_choices for fault in step.faults)
+
+    after = list(dropwhile(lambda step: not is_listed(step), steps))
+    restarts = set(_single_restarts(after))
+    return [step for step in after if is_listed(step) or step in restarts]
 
 
 def _is_of_fault(step: Step) -> bool:
@@ -114,6 +127,9 @@ def _serving(operation: Operation, steps: Steps) -> Step | None:
 
 
 def _senders(step: Step) -> Iterator[Step]:
+    if step.previous is not None:
+        step = step.previous
+        yield step
     yield from filter(None, (sent.step for sent in step.received[:_MOST_SENDERS]))
     for _ in range(_MOST_HOPS):
         sender = step.received[0].step if step.received else None

@@ -3,6 +3,7 @@
 The journal does not say which message a program was handling. So a step begins when a message arrives, and has all
 that the host does until its next step. A handler may wait for its disk before it answers. Therefore a message that
 arrives before the step has done anything joins that step, and so does whatever follows within a few milliseconds.
+Once the step has sent something, whatever comes at a later time is a new step, since a timer may have caused it.
 """
 
 from __future__ import annotations
@@ -48,6 +49,10 @@ class Step:
     host: str
     before: dict[str, State]
     last_time: float
+    previous: Step | None = None
+    """The host's last step, if that has ended just before. This one may be its rest, after a wait for the disk."""
+    waited: float = 0.0
+    """The seconds between the step's last arrival and the first thing that it did."""
     is_start: bool = False
     has_ended: bool = False
     received: list[Sent] = field(default_factory=list)
@@ -113,6 +118,7 @@ class Steps:
         step = self._current(host, time)
         if step is None or step.has_acted:
             step = self._begin(host, time)
+        step.last_time = time
         if sent := self._messages.get((record[6], record[8])):
             sent.arrivals, sent.is_lost = sent.arrivals + 1, False
             step.received.append(sent)
@@ -145,7 +151,12 @@ class Steps:
 
     def _continue(self, record: Record) -> Step:
         time, host = record[0], record[2]
-        step = self._current(host, time) or self._begin(host, time)
+        step = self._current(host, time)
+        if step is None or (step.sent and time > step.last_time):
+            previous, step = step, self._begin(host, time)
+            step.previous = previous
+        if not step.has_acted:
+            step.waited = time - step.last_time
         step.last_time = time
         return step
 

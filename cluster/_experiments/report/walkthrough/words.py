@@ -52,7 +52,7 @@ def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
         return Walkthrough([], [], [])
     shown = listed[-_MOST_STEPS:]
     others = sum(step.time <= shown[-1].time for step in steps.all) - len(shown)
-    closing = [f"This leaves out {counted(others, 'further step')} of the hosts until then."]
+    closing = [f"This leaves out {counted(others, 'further step')} of the hosts until then."] if others else []
     if len(listed) > _MOST_STEPS:
         closing.append(f"Of the {len(listed)} that matter, only the last {_MOST_STEPS} are listed.")
     if rules := broken_rules(run):
@@ -91,6 +91,8 @@ class _Wording:
             yield f"{step.host} gets {self._message(sent)} from {sent.sender}{late}"
         if len(step.received) > _MOST_LINES:
             yield f"{step.host} gets {counted(len(step.received) - _MOST_LINES, 'further message')}"
+        if step.received and step.waited:
+            yield f"waits {step.waited * 1000:.2g}ms, for its disk or a timer"
         if step.changes and step.host not in step.before:
             yield ", ".join(f"{name}: {brief_value(new)}" for name, (_, new) in step.changes.items())
         elif step.changes:
