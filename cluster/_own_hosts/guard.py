@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from types import CoroutineType, TracebackType
 from typing import Any, NoReturn
 
@@ -131,7 +131,15 @@ class Guard:
         try:
             return sorted(value)
         except TypeError:
-            return sorted(value, key=repr)
+            return sorted(value, key=_place_in_order)
+
+    @staticmethod
+    def start_in_order(awaitables: Any) -> Any:
+        """Starts the coroutines for `asyncio.as_completed`, which would do so in the order of their addresses."""
+        if isinstance(awaitables, asyncio.Future) or not isinstance(awaitables, Iterable):
+            return awaitables  # asyncio says what is wrong with it
+        unique = dict.fromkeys(awaitables)
+        return [asyncio.ensure_future(each) if asyncio.iscoroutine(each) else each for each in unique]
 
     @staticmethod
     def pop(value: Any) -> Any:
@@ -140,7 +148,7 @@ class Guard:
         try:
             first = min(value)
         except TypeError:
-            first = min(value, key=repr)
+            first = min(value, key=_place_in_order)
         value.remove(first)
         return first
 
@@ -184,6 +192,11 @@ class Guard:
                 self._on_failure(called_from(error, scheduled_at))
 
         return call
+
+
+def _place_in_order(item: object) -> tuple[int, str]:
+    """A task's `repr` has a number that counts all tasks of the process. In the simulator its hash is its age."""
+    return (hash(item), "") if isinstance(item, asyncio.Task) else (0, repr(item))
 
 
 def _has_untaken_exception(task: asyncio.Future[Any]) -> bool:

@@ -139,6 +139,8 @@ class _Rewriter(ast.NodeTransformer):
         method = node.func.attr if isinstance(node.func, ast.Attribute) else ""
         if function in _ITERATING_FUNCTIONS or method in _ITERATING_METHODS:
             node.args = list(map(_in_order, node.args))
+        if "as_completed" in (function, method) and node.args and not isinstance(node.args[0], ast.Starred):
+            node.args[0] = _ask_guard("start_in_order", node, _in_order(node.args[0]))
         if isinstance(node.func, ast.Attribute) and method == "pop" and not node.args and not node.keywords:
             return _ask_guard("pop", node, node.func.value)
         if function in _STARTS_TASK or method in _STARTS_TASK:

@@ -177,6 +177,8 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
     stopped = ", interrupted" if tally.interrupted else ""
     where = f"{elapsed_text(tally.seconds)} on {counted(tally.workers, 'worker')}{stopped}"
     found = counted(len(hunt.findings), "finding") if hunt.findings else "nothing found"
+    if tally.divergences:
+        found += ", but runs do not repeat, so a finding may not come again"
     lines.append(f"{counted(tally.done, 'run')} in {where}: {found}")
     for each in hunt.findings.values():
         lines.append(f"    {counted(each.runs, 'run')}: {each.kind}\n        {each.replay or replay(each.first.seed)}")

@@ -194,3 +194,27 @@ def test_a_seed_repeats_a_program_that_goes_through_sets_in_another_process(tmp_
     command = [sys.executable, "-c", program, scenario(tmp_path)]
     digests = {subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": seed}) for seed in "12"}
     assert len(digests) == 1
+
+
+@pytest.mark.parametrize(
+    "waiting",
+    [
+        "for each in asyncio.as_completed([note(n) for n in range(200)]): await each",
+        "again.extend((await asyncio.wait([asyncio.create_task(note(n), name=str(n)) for n in range(20)]))[0])",
+    ],
+    ids=["as_completed", "wait"],
+)
+def test_tasks_that_asyncio_keeps_in_a_set_keep_their_order(tmp_path, waiting):
+    code = f"""
+    async def run(host):
+        started, again = [], []
+        async def note(number):
+            started.append(number)
+            return number
+        {waiting}
+        results = [each.result() for each in again]
+        host.decide("order", is_kept=started == sorted(started) and results == sorted(results))
+    """
+    assert [each.facts for each in decided(run(tmp_path, code, add={"node": "node.py"}), "order")] == [
+        {"is_kept": True}
+    ]
