@@ -73,6 +73,17 @@ def _crash_all(scene: Scene) -> Choice:
     return Choice(choices.KILL, scene.at, hosts=scene.assumptions.struck, disk="synced")
 
 
+def _isolate(scene: Scene) -> Choice:
+    """A host that is cut off from its peers does the most harm while some clients still reach it. That is a split."""
+    kind = kind_of(scene.target)
+    others = [name for name in scene.assumptions.hosts if kind_of(name) != kind]
+    may_split = bool(others) and "split" in scene.assumptions.faults
+    share = scene.rng.choice((0.0, 0.5, 0.5)) if may_split else 0.0
+    beside = [name for name in others if scene.rng.random() < share]
+    is_everything = len(beside) + 1 == len(scene.assumptions.hosts)
+    return Choice(choices.ISOLATE, scene.at, hosts=(scene.target, *([] if is_everything else beside)))
+
+
 def _split(scene: Scene) -> Choice:
     """One host always stays on the other side."""
     others = [name for name in scene.assumptions.hosts if name not in (scene.target, scene.other)]
@@ -123,7 +134,7 @@ MOVES: Mapping[str, Move] = {
     CRASH_ALL: Move((CRASH_ALL,), 0.7, _crash_all),
     STOP: Move(("stop", "stop-after-sending"), 5.0, _crash),
     "pause": Move(("freeze",), 1.2, _on_target(choices.PAUSE)),
-    "isolate": Move(("cut-off",), 4.0, _on_target(choices.ISOLATE)),
+    "isolate": Move(("cut-off",), 4.0, _isolate),
     "split": Move(("split",), 1.0, _split),
     "cut-link": Move(("split",), 1.0, _cut_link),
     "one-way": Move(("one-way",), 1.5, _one_way(choices.LOSS)),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from random import Random
 from typing import Any
 
@@ -175,10 +175,10 @@ class Steering:
             self._update(host, _LAST_EVENT, _as_word(label), now)
         if moment.event not in (MESSAGE, DECISION) or self._chooser.states.latest or not isinstance(detail, Mapping):
             return
-        for name, value in detail.items():
-            if type(value) is int and self._said.get((host, name)) != value:
+        for name, value in _numbers_in(detail):
+            if self._said.get((host, name)) != value:
                 self._said[host, name] = value
-                self._update(host, str(name), value, now)
+                self._update(host, name, value, now)
 
     def _update(self, host: str, name: str, value: Any, now: float) -> None:
         self._abstraction.update(host, name, value)
@@ -308,6 +308,15 @@ class Steering:
         seconds = moves.in_milliseconds(self._log.now() - made.since + 0.001)
         if made.until is None and seconds < made.choice.seconds:
             self._chooser.end_after(made, seconds)
+
+
+def _numbers_in(body: Mapping[Any, Any]) -> Iterator[tuple[str, int]]:
+    """A pair, such as a ballot, gives two numbers, since they may be ordered differently."""
+    for name, value in body.items():
+        if type(value) is int:
+            yield str(name), value
+        elif type(value) is list and len(value) == 2:
+            yield from ((f"{name} {place}", each) for place, each in enumerate(value) if type(each) is int)
 
 
 def _as_word(label: Label) -> str:

@@ -1,6 +1,7 @@
 """The search finds what needs an exact moment, stays within the scenario's assumptions, and repeats."""
 
 import json
+from random import Random
 
 import pytest
 import yaml
@@ -22,7 +23,7 @@ from cluster._experiments.search.abstraction import Abstraction
 from cluster._experiments.search.assumptions import Assumptions, assumptions_of, left_out
 from cluster._experiments.search.attempts import Attempt, Taken, Trace
 from cluster._experiments.search.labels import Label
-from cluster._experiments.search.moves import Tactic, allowed_moves
+from cluster._experiments.search.moves import Tactic, allowed_moves, choice_at
 from cluster._experiments.search.planner import Planner
 from cluster._experiments.search.steering import Steering
 from cluster._world.choices import UNTIL_HEALING, Choice, parse_moment
@@ -170,6 +171,17 @@ def test_countless_words_in_messages_do_not_grow_the_count_of_strikes():
     taken = [Taken(crash, 0, Label("message", "node", "put", "node", f"key={n}"), 0, 0, tactic) for n in range(50)]
     planner.learn(Attempt(0, 1.0, 1.0, tactics=(tactic,)), Trace(0, tuple(taken), {}, {}, (), (), 0.0, 1.0))
     assert list(planner.struck.values()) == [50]
+
+
+@pytest.mark.parametrize(
+    ("faults", "sides"),
+    [({"cut-off"}, {("node-0",)}), ({"cut-off", "split"}, {("node-0",), ("node-0", "user-0")})],
+    ids=["alone", "with a split"],
+)
+def test_a_host_that_is_cut_off_keeps_some_of_its_clients_only_if_the_network_may_split(faults, sides):
+    assumptions = Assumptions(("node-0", "node-1", "user-0"), ("node-0", "node-1"), frozenset(faults))
+    tactic, moment = Tactic(None, "isolate", "self", "long"), parse_moment("start 1 of node-0")
+    assert {choice_at(moment, tactic, assumptions, Random(seed)).hosts for seed in range(30)} == sides
 
 
 def test_drawn_plans_respect_trusted_timeouts_too(tmp_path):
