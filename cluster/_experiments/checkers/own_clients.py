@@ -66,7 +66,8 @@ def unasked_kinds(run: Run, workload: str) -> str:
     if workload not in run.meta.called_hosts:
         return ""
     operations = [o for o in run.operations if o.workload == workload]
-    unanswered = {_sent_as(o) for o in operations} - {_sent_as(o) for o in operations if o.outcome == "ok"}
+    answered = {_sent_as(o) for o in operations if o.outcome == "ok"}
+    unanswered = {_sent_as(o) for o in operations} - answered
     kinds: dict[str, str] = {}
     for host, kind in unasked_operations(run):
         if kind in unanswered and host.rpartition("-")[0] == run.meta.called_hosts[workload]:

@@ -214,7 +214,7 @@ class RunContext:
     unplaced_clients: list[UnplacedClient] = field(default_factory=list)
     """The clients that each cut has to put on a side. The hub's context has those of all clusters."""
     _host_notes: list[HostNotes] = field(default_factory=list)
-    """It has at most one item, which the copies of this context share as they share its connections."""
+    """The list has at most one item, which the copies of this context share as they share its connections."""
 
     def host_notes(self) -> HostNotes:
         """Returns what the added hosts have shown and decided. It is followed from the first call on."""

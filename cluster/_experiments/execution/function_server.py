@@ -21,7 +21,7 @@ from typing import IO
 from cluster._experiments.execution import user_function
 
 _PIPE_SIZE = 4096
-"""Bytes that a generator gets ahead. With the usual 64 KiB, it would draw a thousand operations that no run needs."""
+"""A generator gets this many bytes ahead. With the usual 64 KiB, it would draw a thousand needless operations."""
 _READ_AT_START = ("PYTHON", "LC_", "LANG", "LD_", "TZ")
 """How the names of the variables begin that an interpreter reads only once."""
 _GONE_WITHIN = 5.0

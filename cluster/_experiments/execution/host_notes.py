@@ -34,7 +34,7 @@ class HostNotes:
         self.states = ShownStates()
         self.decisions: dict[str, Counter[str]] = {}
         self.on_state: Callable[[Record], None] = lambda record: None
-        """It gets each note that has just changed a state."""
+        """This callback gets each note that has just changed a state."""
         self._world, self._is_simulated = world, is_simulated
         self._waiting: list[asyncio.Future[None]] = []
         self._held_back: list[Record] = []

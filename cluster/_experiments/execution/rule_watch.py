@@ -39,7 +39,7 @@ from cluster._world.sim import SimWorld
 
 _LONGEST_REASON = 1000
 _MOST_LINES = 200
-"""So many lines that the rules print are shown."""
+"""A run shows at most this number of the lines that the rules print."""
 
 
 @dataclass(eq=False, slots=True)

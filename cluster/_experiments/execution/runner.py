@@ -89,7 +89,7 @@ class Runner:
         self._pod_clients = PodClients(self._observer)
         self._timeline = Timeline(self.context, self._observer)
         self.at_checkpoint: Callable[[], None] = lambda: None
-        """It is called at each checkpoint (branching.py), and may call `continue_as`."""
+        """This callback runs at each checkpoint (branching.py), and may call `continue_as`."""
         self._machines: dict[Address, str] = {}
         self._kept = keeper_for(self.context)
         self._complete = False

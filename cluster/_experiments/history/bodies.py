@@ -68,7 +68,7 @@ class KeptBodies:
             self._make_room()
 
     def _make_room(self) -> None:
-        """It frees a quarter at once, so that the time for each message stays constant."""
+        """Frees a quarter at once, so that the time for each message stays constant."""
         for spares_own in (True, False):
             kept = []
             for sent, packed in self.bodies:

@@ -14,7 +14,7 @@ from cluster._experiments.report.messages import Message, match_in_parts, match_
 from cluster._world.journal import SEND
 
 _PART = 65_536
-"""So many records of a long run are matched at once."""
+"""The records of a long run are matched in parts of this size."""
 _SPOOLING: Spooling[Message] = Spooling(lambda message: "", in_memory=_PART, block=8192)
 
 

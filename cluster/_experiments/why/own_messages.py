@@ -117,6 +117,6 @@ class OwnMessages:
         return self._sent[moment.host][receiver].before(moment)
 
     def sending(self, sender: str, receiver: str, id: int) -> Passage | None:
-        """It is None if the journal lacks it, as when the sender's process was killed before it had written that."""
+        """Returns None if the journal lacks the sending, as when the sender was killed before it had written that."""
         sent = self._sent.get(sender, {}).get(receiver)
         return sent.sent_with(id) if sent else None

@@ -27,7 +27,7 @@ from cluster._world.reasons import DOWN
 CONTROL_PLANE_BYTES, WORKER_BYTES, FAULT_BYTES = 4_000_000, 1_500_000, 500_000
 """So much is read at most, so that an answer takes no longer on a cluster that is old and busy."""
 MESSAGE_BYTES = 16_000_000
-"""So much of the journals of added hosts is read, and only for an answer that follows their messages."""
+"""An answer that follows the messages of added hosts reads at most this much of their journals."""
 
 
 def evidence_of_cluster(layout: Layout) -> Evidence:

@@ -42,7 +42,7 @@ class Trial:
     awaits_recovery: bool = True
     """A trial that does not await the recovery reads nothing after the healing, and its simulation ends there."""
     shared_entries: int = 0
-    """So many first entries of its timeline are simulated once for all trials that have them and the same clients."""
+    """The number of first entries that are simulated once for all trials that have them and the same clients."""
 
     @property
     def address(self) -> Ref | None:

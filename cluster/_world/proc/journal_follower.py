@@ -24,7 +24,7 @@ class JournalFollower:
     def __init__(self, folder: Path, wanted: Callable[[str], bool]) -> None:
         self._folder, self._wanted = folder, wanted
         self._positions: dict[tuple[str, int, int], _Position] = {}
-        """By host, boot and inode, since a full file is renamed."""
+        """The key is a host, its boot and an inode, since a full file is renamed."""
 
     def read(self) -> Iterator[Record]:
         """Yields the new records, in the order of each process."""

@@ -149,7 +149,7 @@ class SimDisk:
         self._rules = rules
         self._failed: dict[str, str] = {}
         self.before_sync: Callable[[], None] = _nothing
-        """It is called when a sync or a replacement begins, and may end the host."""
+        """This callback runs when a sync or a replacement begins, and may end the host."""
 
     def read(self, name: str) -> bytes:
         self._check(name, reading=True)

@@ -179,7 +179,7 @@ class SimNetwork:
         self.on_note: Callable[[Record], None] | None = None
         """It gets each note of a host, in the turn of that host."""
         self.note_watchers: list[Callable[[Record], None]] = []
-        """They get each note after `on_note`, and may end the run or the host."""
+        """These callbacks get each note after `on_note`, and may end the run or the host."""
         self.chooser: Choosing | None = None
         self.unpack_shared: Callable[[bytes], Any] = lru_cache(_SHARED_VALUES)(unpack)
         loop.carry = self._arrive

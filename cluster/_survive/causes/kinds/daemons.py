@@ -88,7 +88,10 @@ def _with_more_at_once(mend: Mend, limit: int | str) -> Mend:
     """Adds the condition and the cost of a patch that sets this maxUnavailable, if that allows several nodes."""
     if limit == 1:
         return mend
-    nodes = "Two nodes" if limit == 2 else f"{limit} nodes" if isinstance(limit, int) else f"{limit} of the nodes"
+    if isinstance(limit, str):
+        nodes = f"{limit} of the nodes"
+    else:
+        nodes = "Two nodes" if limit == 2 else f"{limit} nodes"
     cost = f"With maxUnavailable {limit}, a broken version takes more nodes at once."
     return replace(
         mend, condition=f"{nodes} may lack its pod at the same time.", drawback=f"{mend.drawback} {cost}".lstrip()
