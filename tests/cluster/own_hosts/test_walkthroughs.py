@@ -111,3 +111,26 @@ def test_what_a_timer_does_just_after_a_message_is_not_told_as_its_answer(tmp_pa
     steps = steps_of(tmp_path, code, add=add, checks=checks)
     assert steps[-1].endswith(last)
     assert any("b-0 gets ping" in step for step in steps)
+
+
+def test_the_steps_that_have_made_a_state_which_stays_wrong_are_listed(tmp_path):
+    code = """
+    async def run(host):
+        host.show(missed=0)
+        for missed in range(1, 4):
+            try:
+                while True:
+                    host.send("node-1" if host.name == "node-0" else "node-0", "beat")
+                    await asyncio.wait_for(host.receive("beat"), 0.5)
+                    await asyncio.sleep(0.1)
+            except TimeoutError:
+                host.show(missed=missed)
+        await asyncio.sleep(1000)
+
+    def patient(states):
+        return all(state["missed"] < 3 for state in states.values())
+    """
+    add, checks = {"node": {"run": "node.py", "count": 2}}, [{"eventually": {"run": "node.py:patient"}}]
+    steps = steps_of(tmp_path, code, add=add, checks=checks, duration="5s", choices=[{"isolate": "node-0", "at": "1s"}])
+    assert "CHOICE" in steps[0]
+    assert [step.partition(" / ")[2] for step in steps[1:]] == ["missed: 2 -> 3"] * 2

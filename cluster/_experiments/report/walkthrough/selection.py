@@ -4,7 +4,8 @@
    of the decisions and operations in a check's evidence.
 2. So are the steps that have sent their messages, and earlier senders if they have changed or decided something.
 3. For an invariant, the values that the last step has changed are followed to their last change on each other host.
-   So is each number in which one host differs from all others.
+   So is each number in which one host differs from all others. An `eventually` names no step, so each value gets its
+   last change since the first fault. Those steps have made the states that stay wrong.
 4. Each fault is listed, with the restart and the first late message after it. A check of the end, such as that for lost
    writes, may name only steps before the fault. So later choices are listed too, and later faults if no other is.
 5. From the first fault on, a host that takes a role which no other host has is listed, and so is a rare decision.
@@ -18,7 +19,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import dropwhile, pairwise
 
 from cluster._experiments.checkers.checker import Finding, Verdict
-from cluster._experiments.history.host_states import ending_rule
+from cluster._experiments.history.host_states import broken_rules, ending_rule
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
@@ -44,6 +45,8 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
     if named and ending_rule(run) is not None:
         rivals = _same_values_elsewhere(named[0], earlier)
         chosen.update(rivals, _last_own_values(named[0].before, after), _partners(rivals, named[0].host))
+    elif not named and (overdue := broken_rules(run)):
+        chosen.update(_last_changes(step for step in after if step.time <= overdue[0].time).values())
     turns = {*filter(_takes_role, after), *_rare_decisions(after, earlier)} - chosen
     listed = _without_superseded(list(filter((chosen | turns).__contains__, earlier)), turns)
     if ending_rule(run) is None and verdict.failed_event is None:
@@ -145,10 +148,14 @@ def _same_values_elsewhere(step: Step, earlier: Sequence[Step]) -> list[Step]:
     return [each for each in last.values() if each.host != step.host and not each.is_start]
 
 
+def _last_changes(steps: Iterable[Step]) -> dict[tuple[str, str], Step]:
+    """Returns the last step that has changed a value, by its host and its name."""
+    return {(step.host, name): step for step in steps for name in step.changes}
+
+
 def _last_own_values(states: Mapping[str, State], steps: Sequence[Step]) -> Iterator[Step]:
     """Yields the steps since which a host has had a number that no other host shows under that name."""
-    last = {(step.host, name): step for step in steps for name in step.changes}
-    for (host, name), step in last.items():
+    for (host, name), step in _last_changes(steps).items():
         value = step.changes[name][1]
         others = [state[name] for other, state in states.items() if other != host and name in state]
         if isinstance(value, int) and others and value not in others:
