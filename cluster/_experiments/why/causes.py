@@ -298,7 +298,10 @@ class Causes:
             since = max(first.since, min(span.since, span.until - first.seconds))
             if found := obstacles.behind(noted.host, silence, Span(since, span.until)):
                 return found
-        return obstacles.behind(noted.host, silence, first)
+        found = obstacles.behind(noted.host, silence, first)
+        if not found and is_own(noted.decision):
+            return obstacles.brief(noted.host, silence, first)
+        return found
 
     def _seen(self, noted: Noted, saw: Saw) -> Write | None:
         changes, facts = self.indexes.changes, noted.decision.facts

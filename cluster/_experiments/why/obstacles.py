@@ -71,6 +71,11 @@ class Hits:
         return self.first.how == "dropped" and any(effect.kind == "cut" for effect in self.fault.effects)
 
     @property
+    def is_held(self) -> bool:
+        """Whether the messages wait for the fault's end, as under a choice, and not for a time of their own."""
+        return self.first.how == "delayed" and not self.longest
+
+    @property
     def span(self) -> Span:
         """The time in which the fault was in their way. A stall and a delay outlast it."""
         if self.first.how == "stalled":
@@ -140,6 +145,17 @@ class Obstacles:
         if silence.through_store:
             found = found or self._of_apiservers(span) or self._of_clock(silence.peer, span)
         return found
+
+    def brief(self, host: str, silence: Silence, span: Span) -> list[Obstacle]:
+        """Returns the first loss of an awaited message or crash of the peer within the span, however short it was.
+
+        Capstan's components repeat their messages, but a user's host may send one only once."""
+        hits = self._lesser_hits(silence.peer, host, silence, span)
+        found = [each for each in hits if _loses(each, silence)]
+        crashes = (each for each in self._processes.downtimes(silence.peer, *span) if not each.is_pause)
+        found += [Obstacle(Span(each.since, each.until), each) for each in crashes]
+        within = [each for each in found if each.span.since <= span.until and span.since <= each.span.until]
+        return sorted(within, key=attrgetter("span"))[:1]
 
     def _of_clock(self, peer: str, span: Span) -> list[Obstacle]:
         """A kubelet's renewal that has arrived is still no heartbeat if its time has gone back."""
@@ -310,6 +326,10 @@ class Obstacles:
         for hits in self._between(one, other):
             if not _is_of(hits, silence.kind) or hits.first.kind in ("lie", "flip"):
                 continue
+            if hits.is_held:
+                if hits.spans[0].since <= span.until:
+                    yield Obstacle(hits.span, hits)
+                continue
             is_delay = hits.first.how == "delayed" or hits.first.kind == "slow"
             if is_delay and hits.longest < _SMALLEST_SHARE * silence.seconds:
                 continue
@@ -322,6 +342,14 @@ def _leads(effect: Effect, sender: Sequence[str], receiver: Sequence[str]) -> bo
     is_sent = not effect.targets or not set(sender).isdisjoint(effect.targets)
     is_received = not effect.receivers or not set(receiver).isdisjoint(effect.receivers)
     return is_sent and is_received and bool(sender or receiver)
+
+
+def _loses(obstacle: Obstacle, silence: Silence) -> bool:
+    """The loss of a request counts only if the silence is that of its answer."""
+    hits = obstacle.cause
+    if not isinstance(hits, Hits) or hits.first.how != "dropped":
+        return False
+    return hits.first.src == silence.peer or silence.kind.endswith("*")
 
 
 def _is_for_another_cluster(obstacle: Obstacle) -> bool:

@@ -52,6 +52,7 @@ _HITS = {
     "dropped": "sent {kind} to {dst}, and the network dropped it",
     "stalled": "sent {kind} to {dst} on a connection that the cut had stalled",
     "delayed": "sent {kind} to {dst}, and the network delayed it by {seconds:.2g} s",
+    "held": "sent {kind} to {dst}, and the network held it back",
     "disk": "met the fault of its disk ({kind})",
     "api": "sent a request that met the fault of {dst} ({kind})",
 }
@@ -170,4 +171,5 @@ def standstill_text(seconds: float) -> str:
 
 
 def hit_text(hit: Hindrance) -> str:
-    return _HITS[hit.how].format_map(hit._asdict())
+    is_held = hit.how == "delayed" and not hit.seconds
+    return _HITS["held" if is_held else hit.how].format_map(hit._asdict())

@@ -159,3 +159,33 @@ def test_a_write_names_its_host(tmp_path):
         ("mine-0", "bound web to worker-0, and then decided `place` about Pod/default/web"),
     ]
     assert result.why("mine-0").headline.endswith("because you created web.")
+
+
+ONCE = """
+async def teller(host):
+    if host.boot == 1:
+        await asyncio.sleep(0.6)
+        host.send("waiter-0", "news")
+
+async def waiter(host):
+    await asyncio.sleep(0.5)
+    if not await host.receive(timeout=1):
+        host.decide("give-up", "news", because=host.silence("teller-0", 1))
+"""
+NEWS = "news 1 from teller-0 to waiter-0"
+
+
+@pytest.mark.parametrize(
+    ("choice", "steps"),
+    [
+        ({"loss": NEWS}, ["teller-0 sent news to waiter-0, and the network dropped it"]),
+        ({"delay": NEWS, "for": "3s"}, ["teller-0 sent news to waiter-0, and the network held it back"]),
+        ({"kill": "teller-0", "at": "0.55s", "for": "1ms"}, []),
+    ],
+    ids=["loss", "delay", "crash"],
+)
+def test_a_silence_leads_to_the_fault_that_has_met_its_only_message(tmp_path, choice, steps):
+    add = {"teller": "node.py:teller", "waiter": "node.py:waiter"}
+    answer = run(tmp_path, ONCE, add=add, choices=[choice], checks=CHECKS, duration="2s").why("waiter-0")
+    assert (answer.origin, len(answer.faults)) == ("fault", 1)
+    assert said(answer) == [*steps, "waiter-0 decided `give-up` about news"]
