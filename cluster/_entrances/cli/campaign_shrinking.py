@@ -11,7 +11,8 @@ from cluster._experiments.scenario.model import Scenario, Step
 
 def minimal_lines(minimal: Minimal) -> list[str]:
     shrunk, verdict = minimal.shrunk, minimal.verdict
-    smallest = _progress(size(minimal.before), size(minimal.after), shrunk)
+    has_other_choices = minimal.before.choices != minimal.after.choices
+    smallest = _progress(size(minimal.before), size(minimal.after), shrunk, has_other_choices=has_other_choices)
     if verdict is None:
         return [smallest, shrunk.reason, f"file: {minimal.file}", f"again: {minimal.replay}"]
     failed = [j.finding.check for j in verdict.results if not j.as_expected and j.finding.outcome != "unknown"]
@@ -44,8 +45,11 @@ def minimal_data(minimal: Minimal | None) -> dict[str, Any] | None:
     } | ({"choices": len(minimal.after.choices), "steps": minimal.walkthrough.steps} if minimal.walkthrough else {})
 
 
-def _progress(before: str, after: str, shrunk: ShrinkResult) -> str:
-    head = f"not shrunk: {after}" if after == before else f"smallest: {after} (it was {before})"
+def _progress(before: str, after: str, shrunk: ShrinkResult, *, has_other_choices: bool = False) -> str:
+    if after != before:
+        head = f"smallest: {after} (it was {before})"
+    else:
+        head = f"{'simplified' if has_other_choices else 'not shrunk'}: {after}"
     ended = "" if shrunk.complete else "; it could be smaller: the search was ended"
     return f"{head}, after {pluralize(shrunk.runs, 'run')}{ended}"
 

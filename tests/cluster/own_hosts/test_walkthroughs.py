@@ -134,3 +134,40 @@ def test_the_steps_that_have_made_a_state_which_stays_wrong_are_listed(tmp_path)
     steps = steps_of(tmp_path, code, add=add, checks=checks, duration="5s", choices=[{"isolate": "node-0", "at": "1s"}])
     assert "CHOICE" in steps[0]
     assert [step.partition(" / ")[2] for step in steps[1:]] == ["missed: 2 -> 3"] * 2
+
+
+def test_a_step_that_collects_replies_follows_the_steps_that_have_sent_them(tmp_path):
+    code = """
+    async def asker(host):
+        await asyncio.gather(*(host.call(name, "ask") for name in host.hosts("voter")))
+        host.show(done=True)
+
+    async def voter(host):
+        message = await host.receive("ask")
+        if host.name == "voter-1":
+            await asyncio.sleep(0.001)
+            await host.call("voter-0", "consult")
+        message.reply("yes")
+        (await host.receive("consult")).reply("go")
+
+    def never(states):
+        return not states["asker-0"]["done"]
+    """
+    add = {"asker": "node.py:asker", "voter": {"run": "node.py:voter", "count": 2}}
+    steps = steps_of(tmp_path, code, add=add, checks=[{"invariant": {"run": "node.py:never"}}])
+    assert steps[-1].count("asker-0 gets ask.reply yes") == 2
+    assert sum("sends ask.reply yes" in step for step in steps[:-1]) == 2
+
+
+def test_both_grants_of_a_lock_are_steps(tmp_path):
+    code = """
+    async def run(host):
+        while message := await host.receive():
+            message.reply({"type": "ok", "value": True})
+    """
+    workload = {"type": "lock", "client": {"hosts": "node"}, "keys": 1, "clients": 2}
+    result = run(tmp_path, code, add={"node": "node.py"}, workload=workload, checks=["lock-exclusive"])
+    verdict = evaluate(result.run, files.load(tmp_path / "test.yaml").checks)
+    first = result.run.operations[verdict.results[0].finding.evidence["operations"][0]]
+    assert first.kind == "acquire"
+    assert f"value: [{first.value[0]}, " in " ".join(walkthrough_of(result.run, verdict).lines())

@@ -94,8 +94,8 @@ def _describe_overlap(run: Run, first: LockHold, second: LockHold) -> Iterator[s
         f'{first.owner} held "{first.key}" from {first.since:.3f} s to {until}, and {second.owner} from '
         f"{second.since:.3f} s to {over}"
     )
-    for hold in (first, second):
-        yield from explain_faults(run, hold.site, first.since, second.since)
+    for site in dict.fromkeys((first.site, second.site)):
+        yield from explain_faults(run, site, first.since, second.since)
 
 
 def _check_lease_not_early(run: Run, options: Options) -> Finding:

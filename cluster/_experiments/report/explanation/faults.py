@@ -38,7 +38,8 @@ def during(since: float, until: float) -> str:
 
 def sentence(run: Run, fault: InjectedFault) -> str:
     end = fault_end(fault, run)
-    when = f"was in force {during(fault.since, end)}" if end - fault.since >= 0.1 else f"struck at {end:.1f} s"
+    is_brief = end - fault.since < 0.1
+    when = f"struck at {fault.since:.1f} s" if is_brief else f"was in force {during(fault.since, end)}"
     losses = describe_losses(fault.losses or ())
     return ours("The fault `{}` {}{}.", fault.name, when, f", and {losses}" if losses else "")
 

@@ -107,7 +107,9 @@ def _in_evidence(run: Run, finding: Finding, steps: Steps) -> Iterator[Step | No
         yield _deciding(subject.partition("/")[0], time, steps)
     witnesses = valid_indexes(finding.evidence.get("witnesses"), run.operations)
     numbers = [*witnesses, *valid_indexes(finding.evidence.get("operations"), run.operations)]
-    for number in numbers[-_MOST_OPERATIONS:]:
+    if len(numbers) > _MOST_OPERATIONS:  # the first one is what the last ones contradict
+        numbers = [numbers[0], *numbers[1 - _MOST_OPERATIONS :]]
+    for number in numbers:
         yield _serving(run.operations[number], steps)
 
 

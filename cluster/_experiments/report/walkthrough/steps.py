@@ -4,12 +4,15 @@ The journal does not say which message a program was handling. So a step begins 
 that the host does until its next step. A handler may wait for its disk before it answers. Therefore a message that
 arrives before the step has done anything joins that step, and so does whatever follows within a few milliseconds.
 Once the step has sent something, whatever comes at a later time is a new step, since a timer may have caused it.
+
+A step has the time and the place of its last arrival, so it always follows the steps that have sent its messages.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from dataclasses import dataclass, field
+from itertools import count
 from operator import attrgetter
 from typing import Any
 
@@ -22,6 +25,7 @@ from cluster._world.shown_states import STATE, UP, ShownStates, State
 _SAME_STEP = 0.003
 """Seconds after a host's last event within which the next one belongs to the same step. A few syncs fit into them."""
 _ENDS = ("crash", "exit")
+_ORDER = attrgetter("time", "number")
 
 
 @dataclass(slots=True, eq=False)
@@ -48,6 +52,7 @@ class Step:
     time: float
     host: str
     before: dict[str, State]
+    first_time: float
     last_time: float
     previous: Step | None = None
     """The host's last step, if that has ended just before. This one may be its rest, after a wait for the disk."""
@@ -82,17 +87,18 @@ class Steps:
         self._kinds = run.meta.added
         self._messages: dict[tuple[str, int], Sent] = {}
         self._by_host: dict[str, list[Step]] = {}
+        self._numbers = count()
         for record in run.records:
             self._read(record)
         for fault in run.strikes:
             if fault.proof == "confirmed":
                 self._place(fault)
-        self.all.sort(key=attrgetter("time", "number"))
+        self.all.sort(key=_ORDER)
 
     def at(self, host: str, time: float) -> Step | None:
         """Returns the last step that the host has begun until then."""
         own = self._by_host.get(host, [])
-        index = bisect_right(own, time, key=attrgetter("time"))
+        index = bisect_right(own, time, key=attrgetter("first_time"))
         return own[index - 1] if index else None
 
     def _read(self, record: Record) -> None:
@@ -116,8 +122,10 @@ class Steps:
     def _receive(self, record: Record) -> None:
         time, host = record[0], record[2]
         step = self._current(host, time)
-        if step is None or step.has_acted:
+        if step is None or step.has_acted or (step.is_start and time > step.time):
             step = self._begin(host, time)
+        else:
+            step.number, step.time, step.before = next(self._numbers), time, dict(self.states.latest)
         step.last_time = time
         if sent := self._messages.get((record[6], record[8])):
             sent.arrivals, sent.is_lost = sent.arrivals + 1, False
@@ -161,7 +169,7 @@ class Steps:
         return step
 
     def _begin(self, host: str, time: float) -> Step:
-        step = Step(len(self.all), time, host, dict(self.states.latest), time)
+        step = Step(next(self._numbers), time, host, dict(self.states.latest), time, time)
         self.all.append(step)
         self._by_host.setdefault(host, []).append(step)
         return step
@@ -170,7 +178,8 @@ class Steps:
         """A choice belongs to the step in which its moment lies."""
         step = self.at(str(fault.args.get("host")), fault.since)
         if step is None or fault.since - step.last_time > _SAME_STEP:
-            later = next((each for each in self.all if each.time > fault.since), None)
-            step = Step(len(self.all), fault.since, "", later.before if later else self.states.latest, fault.since)
+            later = min((each for each in self.all if each.time > fault.since), key=_ORDER, default=None)
+            before = later.before if later else self.states.latest
+            step = Step(next(self._numbers), fault.since, "", before, fault.since, fault.since)
             self.all.append(step)
         step.faults.append(fault)
