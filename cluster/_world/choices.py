@@ -122,7 +122,7 @@ class Choice(NamedTuple):
     def sentence(self) -> str:
         """Returns what it does, for a reader who has just seen its moment."""
         length = "" if self.seconds == UNTIL_HEALING else format_duration(self.seconds)
-        lasting = f"for {length}" if length else "from now on"
+        lasting = f"for {length}" if length else "until the healing"
         if self.messages is not None:
             return f"{lasting}, {self.messages} are {_FATES[self.action]}"
         if self.is_of_one_message:
