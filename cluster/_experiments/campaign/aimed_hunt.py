@@ -70,8 +70,10 @@ class AimedHunt(Hunt):
     def doubt(self) -> str:
         if doubt := super().doubt:
             return doubt
-        has_struck = self.planner.struck or self.themes
-        return "" if has_struck else "the hunt has ended before it struck at anything; give it more time with --for"
+        if not self.planner.struck and not self.themes:
+            return "the hunt has ended before it struck at anything; give it more time with --for"
+        has_hit = any(proofs["confirmed"] for proofs in self.statistics.strikes.values())
+        return "" if has_hit else "no fault has hit anything; allow other themes, or let the hosts send messages"
 
     @property
     def doubtful_seed(self) -> int | None:

@@ -37,6 +37,8 @@ class Attempt(NamedTuple):
     draw: int = 0
     """The seed of the tactics' own chance."""
     counts_steps: bool = False
+    strikes_boot: bool = False
+    """Whether the hosts' first steps may be struck. They come before the timeline, but perhaps at its very instant."""
 
     @property
     def is_replay(self) -> bool:

@@ -169,6 +169,7 @@ class Planner:
             patience=patience,
             routine=self._routine,
             draw=rng.getrandbits(32),
+            strikes_boot=not self._began,
         )
 
     def _draw_family(self, rng: Random) -> list[str]:

@@ -28,8 +28,8 @@ _MOST_MOMENTS = 1500
 _STUCK = 3
 _UNUSUAL = 2.0
 _SMALL_BODY = 256
-_TIMER_LOOKS = 16
-"""A calm run looks at the hosts' timers at every so many moments."""
+_FIRST_LOOKS, _TIMER_LOOKS = 64, 16
+"""A calm run looks at the hosts' timers at its first moments, which may be all, and then at every so many."""
 _LAST_EVENT = "last event"
 """This is a column of each host that is no name of a shown value, because it has a space."""
 
@@ -138,9 +138,10 @@ class Steering:
             return ()
         self._count(label, now)
         self._abstract(moment, label, detail, now)
-        if not attempt.tactics and not self._position % _TIMER_LOOKS:
+        if not attempt.tactics and (self._position <= _FIRST_LOOKS or not self._position % _TIMER_LOOKS):
             self._look_at_timers()
-        if self._began is None or self._position < attempt.position or now < attempt.since:
+        has_begun = self._began is not None or attempt.strikes_boot
+        if not has_begun or self._position < attempt.position or now < attempt.since:
             return ()
         if label not in attempt.routine:
             self._react(moment, label)

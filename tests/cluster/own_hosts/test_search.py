@@ -300,3 +300,35 @@ def test_a_finding_is_written_to_the_named_folder_without_shrinking(tmp_path, ca
     assert hunt(capsys, file, *options, "--shrink-for", "0", "--out", str(tmp_path / "out"))[0] == 1
     [found] = (tmp_path / "out").glob("*/*")
     assert capstan.run(found).outcome == "violated"
+
+
+GREETING = """
+async def run(host, after):
+    if after:
+        await asyncio.sleep(after)
+    host.send(host.peers[0], "hello")
+    host.show(is_greeted=await host.receive("hello", timeout=1) is not None)
+
+def greeted(states):
+    return all(state["is_greeted"] for state in states.values())
+"""
+
+
+def greeting(folder, code, after):
+    write(folder, code)
+    add = {"node": {"run": "node.py", "count": 2, "args": {"after": after}}}
+    return scenario(
+        folder, add=add, nemesis={"themes": ["messages"]}, checks=[{"invariant": {"run": "node.py:greeted"}}]
+    )
+
+
+@pytest.mark.parametrize("after", [0, 0.2])
+def test_the_search_strikes_the_only_message_of_a_short_algorithm(tmp_path, after):
+    assert any(result.findings for _, result, _ in attempts_of(greeting(tmp_path, GREETING, after), 20))
+
+
+@pytest.mark.slow
+def test_a_hunt_whose_faults_have_hit_nothing_is_unknown(tmp_path, capsys):
+    silent = GREETING.replace('host.send(host.peers[0], "hello")', "pass").replace("is not None", "is None")
+    status, answer = hunt(capsys, greeting(tmp_path, silent, 0), "--jobs", "1", "--seeds", "3")
+    assert (status, answer["findings"]) == (2, [])
