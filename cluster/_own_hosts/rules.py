@@ -110,11 +110,16 @@ def _can_fail(texts: tuple[tuple[str, bytes], ...], file: str, line: int) -> boo
     reached: list[ast.AST] = [rule]
     for definition in reached:  # it grows meanwhile
         for node in ast.walk(definition):
-            if isinstance(node, ast.Assert | ast.Raise):
+            if isinstance(node, ast.Raise) or (isinstance(node, ast.Assert) and not _is_tuple(node.test)):
                 return True
             if isinstance(node, ast.Name | ast.Attribute):
                 reached += by_name.pop(node.id if isinstance(node, ast.Name) else node.attr, ())
     return False
+
+
+def _is_tuple(test: ast.expr) -> bool:
+    """`assert (condition, "reason")` tests a tuple, which is always true."""
+    return isinstance(test, ast.Tuple) and bool(test.elts)
 
 
 def _first_line(function: _Function) -> int:

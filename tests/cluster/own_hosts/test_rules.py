@@ -209,6 +209,11 @@ def test_a_rule_that_blocks_is_ended_at_its_line(tmp_path, monkeypatch, world):
     ("rules", "problem"),
     [
         ("def f(states):\n    len(states) == 3", "rules.py:3: f can never fail"),
+        pytest.param(
+            "def f(states):\n    assert (not states, 'wrong')",
+            "rules.py:3: f can never fail",
+            marks=pytest.mark.filterwarnings("ignore::SyntaxWarning"),
+        ),
         ("def f(states):\n    if states: return True", "rules.py:3: f can never fail"),
         ("def f(states):\n    def g(): return False\n    g()", "rules.py:3: f can never fail"),
         ("def f(states):\n    g()\ndef g(): return False\ndef h(): assert 0", "rules.py:3: f can never fail"),
