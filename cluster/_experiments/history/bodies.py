@@ -6,7 +6,7 @@ executes the user's code, which may be a stranger's or have changed since. So a 
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import Any
 
 from cluster._world.journal import Record
@@ -38,18 +38,22 @@ def is_own_message(sender: str, receiver: str, added: Collection[str]) -> bool:
     return sender.rpartition("-")[0] in added or receiver.rpartition("-")[0] in added
 
 
-def as_json_data(packed: bytes) -> Any:
-    """Returns an own body as JSON can have it. Bytes become text, with an escape for each byte that is no UTF-8."""
-    return _without_bytes(unpack(packed))
+def _escaped(data: bytes) -> str:
+    return data.decode(errors="backslashreplace")
 
 
-def _without_bytes(value: Any) -> Any:
+def as_json_data(packed: bytes, as_text: Callable[[bytes], str] = _escaped) -> Any:
+    """Returns an own body as JSON can have it. Bytes become text, by default with an escape for what is no UTF-8."""
+    return _without_bytes(unpack(packed), as_text)
+
+
+def _without_bytes(value: Any, as_text: Callable[[bytes], str]) -> Any:
     if isinstance(value, dict):
-        return {_without_bytes(key): _without_bytes(inner) for key, inner in value.items()}
+        return {_without_bytes(key, _escaped): _without_bytes(inner, as_text) for key, inner in value.items()}
     if isinstance(value, list):
-        return [_without_bytes(item) for item in value]
+        return [_without_bytes(item, as_text) for item in value]
     if isinstance(value, bytes):
-        return value.decode(errors="backslashreplace")
+        return as_text(value)
     return value if isinstance(value, str | int | float | None) else repr(value)
 
 

@@ -171,3 +171,63 @@ def test_both_grants_of_a_lock_are_steps(tmp_path):
     first = result.run.operations[verdict.results[0].finding.evidence["operations"][0]]
     assert first.kind == "acquire"
     assert f"value: [{first.value[0]}, " in " ".join(walkthrough_of(result.run, verdict).lines())
+
+
+ENDS_IT = """
+def ends(states):
+    return not any(state.get("done") for state in states.values())
+"""
+ENDS = [{"invariant": {"run": "node.py:ends"}}]
+
+
+@pytest.mark.parametrize(
+    ("new", "words"),
+    [
+        ({"a": 1, "b": 2, "c": 3}, "gains {c: 3}"),
+        ({"a": 1}, "loses {b: 2}"),
+        ({"a": 1, "b": 5}, "in part, {b: 2} -> {b: 5}"),
+        ({"a": 4, "b": 5}, "{a: 1, b: 2} -> {a: 4, b: 5}"),
+    ],
+    ids=["gain", "loss", "part", "whole"],
+)
+def test_a_change_of_part_of_a_dict_does_not_pass_for_the_whole(tmp_path, new, words):
+    code = "async def run(host):\n    host.show(out=dict(a=1, b=2))\n    await asyncio.sleep(1)\n"
+    code += f"    host.show(out={new}, done=1)"
+    assert steps_of(tmp_path, code + ENDS_IT, add={"node": "node.py"}, checks=ENDS)[-1].endswith(f"out: {words}")
+
+
+ASKING = """
+async def asker(host):
+    for timeout in (0.1, 0.1005):
+        try:
+            await host.call("server-0", "ask", timeout=timeout)
+            host.show(done=True)
+        except TimeoutError:
+            pass
+    host.show(done=True)
+
+async def server(host):
+    await asyncio.sleep(0.15)
+    while message := await host.receive():
+        message.reply(bytes([200, 1, 2]))
+"""
+BOTH = {"asker": "node.py:asker", "server": "node.py:server"}
+
+
+def test_the_reply_to_a_call_that_was_given_up_is_marked(tmp_path):
+    last = steps_of(tmp_path, ASKING + ENDS_IT, add=BOTH, checks=ENDS)[-1]
+    arrivals = [line for line in last.split(" / ") if "gets ask.reply '(3 bytes)'" in line]
+    assert [line.endswith("in answer to an earlier call") for line in arrivals] == [True, False]
+
+
+def test_a_timeout_follows_the_last_lost_message_of_its_host(tmp_path):
+    steps = steps_of(tmp_path, ASKING + ENDS_IT, add=BOTH, checks=ENDS, choices=[{"isolate": "asker-0", "at": "50ms"}])
+    assert steps[-2].endswith("to asker-0 (lost)")
+
+
+def test_the_step_of_a_wrong_answer_has_the_request_and_the_answer(tmp_path):
+    code = "async def run(host):\n    while message := await host.receive():\n        message.reply(7)"
+    workload = {"type": "unique-ids", "client": {"hosts": "node"}, "clients": 1}
+    [step] = steps_of(tmp_path, code, add={"node": "node.py"}, workload=workload, checks=["unique-ids"])
+    assert "node-0 gets generate" in step
+    assert "sends generate.reply 7" in step

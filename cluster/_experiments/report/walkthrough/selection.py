@@ -3,6 +3,7 @@
 1. The steps that the violation names are listed: the one that has broken an invariant or raised an exception, and those
    of the decisions and operations in a check's evidence.
 2. So are the steps that have sent their messages, and earlier senders if they have changed or decided something.
+   A step that a timer has begun gets the last loss of a message to or from its host instead.
 3. For an invariant, the values that the last step has changed are followed to their last change on each other host.
    So is each number in which one host differs from all others. An `eventually` names no step, so each value gets its
    last change since the first fault. Those steps have made the states that stay wrong.
@@ -18,6 +19,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import dropwhile, pairwise
 
+from cluster._base.added_hosts import WRONG_ANSWER
 from cluster._experiments.checkers.checker import Finding, Verdict
 from cluster._experiments.history.host_states import broken_rules, ending_rule
 from cluster._experiments.history.record import Operation
@@ -41,7 +43,7 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
     chosen = {*named, *_first_late_messages(after)}
     chosen.update(filter(_is_of_fault, after), _single_restarts(after))
     for step in named:
-        chosen.update(_senders(step))
+        chosen.update(_senders(step), _last_loss(step, after))
     if named and ending_rule(run) is not None:
         rivals = _same_values_elsewhere(named[0], earlier)
         chosen.update(rivals, _last_own_values(named[0].before, after), _partners(rivals, named[0].host))
@@ -92,7 +94,7 @@ def _without_superseded(steps: Sequence[Step], optional: set[Step]) -> list[Step
 def _named_steps(run: Run, verdict: Verdict, steps: Steps) -> Iterator[Step]:
     found: Iterable[Step | None]
     if (event := verdict.failed_event) is not None:
-        found = [steps.at(event.host, event.time)]
+        found = [_with_mistake(steps.at(event.host, event.time), steps)]
     elif (rule := ending_rule(run)) is not None:
         found = (step for step in steps.all if any(map(rule.is_at, step.notes)))
     else:
@@ -100,6 +102,15 @@ def _named_steps(run: Run, verdict: Verdict, steps: Steps) -> Iterator[Step]:
         violated = [finding for finding in wrong if finding.outcome == "violated"]
         found = _in_evidence(run, violated[0], steps) if violated else ()
     return filter(None, found)
+
+
+def _with_mistake(last: Step | None, steps: Steps) -> Step | None:
+    """A wrong answer ends its host only when the client's complaint arrives, which is a later step."""
+    complaint = next((sent for sent in last.received if sent.kind == WRONG_ANSWER), None) if last else None
+    if complaint is None:
+        return last
+    earlier = (step for step in reversed(steps.all) if step.time <= complaint.time)
+    return next((step for step in earlier if any(sent.receiver == complaint.sender for sent in step.sent)), last)
 
 
 def _in_evidence(run: Run, finding: Finding, steps: Steps) -> Iterator[Step | None]:
@@ -143,6 +154,15 @@ def _senders(step: Step) -> Iterator[Step]:
         if sender.is_eventful:
             yield sender
         step = sender
+
+
+def _last_loss(step: Step, steps: Sequence[Step]) -> list[Step]:
+    def has_lost(other: Step) -> bool:
+        return any(sent.is_lost and step.host in (sent.sender, sent.receiver) for sent in other.sent)
+
+    if step.received or step.is_start:
+        return []
+    return [other for other in steps if other.time < step.time and has_lost(other)][-1:]
 
 
 def _same_values_elsewhere(step: Step, earlier: Sequence[Step]) -> list[Step]:

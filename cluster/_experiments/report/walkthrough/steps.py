@@ -30,7 +30,7 @@ _ORDER = attrgetter("time", "number")
 
 @dataclass(slots=True, eq=False)
 class Sent:
-    """One message. `step` has sent it, unless its sender is none of the user's hosts."""
+    """One message. `step` has sent it, unless its sender is none of the user's hosts. It may answer a `call`."""
 
     time: float
     sender: str
@@ -38,8 +38,11 @@ class Sent:
     kind: str
     id: int
     step: Step | None
+    call: Sent | None
     is_lost: bool = False
     arrivals: int = 0
+    answers_earlier_call: bool = False
+    """Whether its receiver had sent the same kind to the same host again by then, and may no longer wait for it."""
 
 
 @dataclass(slots=True, eq=False)
@@ -86,6 +89,8 @@ class Steps:
         self.states = ShownStates()
         self._kinds = run.meta.added
         self._messages: dict[tuple[str, int], Sent] = {}
+        self._last_sent: dict[tuple[str, str, str], Sent] = {}
+        """The key is a sender, a receiver and a kind."""
         self._by_host: dict[str, list[Step]] = {}
         self._numbers = count()
         for record in run.records:
@@ -106,7 +111,9 @@ class Steps:
         is_own = host.rpartition("-")[0] in self._kinds
         if event == SEND:
             step = self._continue(record) if is_own else None
-            sent = self._messages[host, record[7]] = Sent(time, host, record[6], record[5], record[7], step)
+            kind, receiver, id, answers = record[5:9]
+            sent = Sent(time, host, receiver, kind, id, step, self._messages.get((receiver, answers)))
+            self._messages[host, id] = self._last_sent[host, receiver, kind] = sent
             if step is not None:
                 step.sent.append(sent)
         elif event == DROP:
@@ -130,6 +137,8 @@ class Steps:
         if sent := self._messages.get((record[6], record[8])):
             sent.arrivals, sent.is_lost = sent.arrivals + 1, False
             step.received.append(sent)
+            if call := sent.call:
+                sent.answers_earlier_call = self._last_sent[host, call.receiver, call.kind].time > call.time
             step.has_late_message |= sent.arrivals > 1 or time - sent.time > _SAME_STEP
 
     def _note(self, record: Record) -> None:

@@ -88,7 +88,8 @@ class _Wording:
         for sent in step.received[:_MOST_LINES]:
             age = step.time - sent.time
             late = f", sent {_duration(age)} ago" if step.has_late_message and age > 0.003 else ""
-            yield f"{step.host} gets {self._message(sent)} from {sent.sender}{late}"
+            earlier = ", in answer to an earlier call" if sent.answers_earlier_call else ""
+            yield f"{step.host} gets {self._message(sent)} from {sent.sender}{late}{earlier}"
         if len(step.received) > _MOST_LINES:
             yield f"{step.host} gets {counted(len(step.received) - _MOST_LINES, 'further message')}"
         if step.received and step.waited:
@@ -116,10 +117,17 @@ class _Wording:
 
     def _message(self, sent: Sent) -> str:
         packed = self._bodies.get((sent.sender, sent.id))
-        body = None if packed is None else as_json_data(packed)
+        body = None if packed is None else as_json_data(packed, _text_or_size)
         if self._secrets is not None:
             body = self._secrets.in_own_body(body)
         return sent.kind if body is None else f"{sent.kind} {_body(body)}"
+
+
+def _text_or_size(data: bytes) -> str:
+    try:
+        return data.decode()
+    except UnicodeDecodeError:
+        return f"({counted(len(data), 'byte')})"
 
 
 def _body(body: Any) -> str:
@@ -136,9 +144,19 @@ def _change(old: Any, new: Any) -> str:
     if isinstance(old, list) and isinstance(new, list) and old and new:
         return _change_of_list(old, new)
     if isinstance(old, dict) and isinstance(new, dict) and old and new:
-        keys = [key for key in {**old, **new} if key not in old or key not in new or old[key] != new[key]]
-        old, new = _only(old, keys), _only(new, keys)
+        return _change_of_dict(old, new)
     return f"{brief_value(old)} -> {brief_value(new)}"
+
+
+def _change_of_dict(old: dict[Any, Any], new: dict[Any, Any]) -> str:
+    keys = [key for key in {**old, **new} if key not in old or key not in new or old[key] != new[key]]
+    before, after = _only(old, keys), _only(new, keys)
+    if not before:
+        return f"gains {brief_value(after)}"
+    if not after:
+        return f"loses {brief_value(before)}"
+    part = "in part, " if len(before) < len(old) else ""
+    return f"{part}{brief_value(before)} -> {brief_value(after)}"
 
 
 def _change_of_list(old: list[Any], new: list[Any]) -> str:
@@ -146,7 +164,8 @@ def _change_of_list(old: list[Any], new: list[Any]) -> str:
     same = next((index for index in range(shorter) if old[index] != new[index]), shorter)
     if same == len(old):
         return f"gains {brief_value(new[same:])}"
-    return f"after {counted(same, 'item')}, {brief_value(old[same:])} -> {brief_value(new[same:])}"
+    part = f"after {counted(same, 'item')}, " if same else ""
+    return f"{part}{brief_value(old[same:])} -> {brief_value(new[same:])}"
 
 
 def _only(values: Mapping[Any, Any], keys: Sequence[Any]) -> dict[Any, Any]:
