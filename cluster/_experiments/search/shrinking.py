@@ -23,8 +23,9 @@ from cluster._world import choices
 from cluster._world.choices import UNTIL_HEALING, Choice
 
 _BATCH = 4
-_IN_VAIN, _MOST_IN_VAIN = 24, 200
-"""The search for a shorter list ends after so many runs without one, for each choice and in all."""
+_IN_VAIN, _IN_VAIN_IF_MANY = 24, 1000
+"""The search for a shorter list ends after so many runs without one: for each choice, or in all if it has many.
+A long list is hard to read, and a short one may take as many runs as the hunt did."""
 _FEW_STEPS, _MANY = 6, 6
 _FIRST_NUMBER = 10**9
 """The plans that shrinking asks for have numbers that no hunt reaches."""
@@ -71,7 +72,9 @@ class ChoiceShrinker:
 
     def _runs_in_vain(self) -> int:
         count = len(self.best.taken)
-        return 0 if count == 1 and self.best.steps <= _FEW_STEPS else min(count * _IN_VAIN, _MOST_IN_VAIN)
+        if count > _MANY:
+            return _IN_VAIN_IF_MANY
+        return 0 if count == 1 and self.best.steps <= _FEW_STEPS else count * _IN_VAIN
 
     def _keep(self, trace: Trace) -> None:
         """The run that the hunt has found has no count of its steps."""
