@@ -371,6 +371,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *GROUND,
     ),
     "cluster._experiments.report": (
+        "cluster._base.added_hosts",
         "cluster._base.units",
         "cluster._world.shown_states",
         "cluster._world.state_words",

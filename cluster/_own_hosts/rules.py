@@ -118,7 +118,7 @@ def _can_fail(texts: tuple[tuple[str, bytes], ...], file: str, line: int) -> boo
 
 
 def _is_tuple(test: ast.expr) -> bool:
-    """`assert (condition, "reason")` tests a tuple, which is always true."""
+    """The slip `assert (condition, "reason")` tests a tuple, which is always true."""
     return isinstance(test, ast.Tuple) and bool(test.elts)
 
 
