@@ -91,7 +91,7 @@ def test_a_crash_after_the_write_that_it_loses_is_a_step(tmp_path):
         ("pass", "b-0 gets ping from a-0 / waits 1ms, for its disk or a timer / leads: False -> True"),
     ],
 )
-def test_what_a_timer_does_just_after_a_message_is_not_told_as_its_answer(tmp_path, handling, last):
+def test_what_a_timer_does_just_after_a_message_is_not_shown_as_its_answer(tmp_path, handling, last):
     code = f"""
     async def a(host):
         await asyncio.sleep(1)
