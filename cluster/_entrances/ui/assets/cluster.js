@@ -1,13 +1,13 @@
 // The first view: the map, the store, the Services, what each side of a cut can do, the faults in force, and the events.
 
 import { Gym } from "./gym.js";
-import { act, all, isMember, mayChange, model, now, onlyAdded, shown, showsFederation, span, travel, whole } from "./model.js";
+import { act, all, mayChange, model, now, onlyAdded, shown, showsFederation, span, travel, whole } from "./model.js";
 import { Card, Filter, Memo, Strike, Table, choose, clock, empty, html, matches, name, sign } from "./parts.js";
 import { Services } from "./services.js";
+import { LastCut, Sides, listed } from "./sides.js";
 import { Census, LiveMap } from "./topology.js";
 import { FollowedChain } from "./why.js";
 
-const OUTCOMES = { answered: "ok", stale: "unknown", refused: "fail", "no answer": "fail" };
 const MOST_EVENTS = 60;
 
 // A member that stopped before the page opened has reported no figures, and those of a silent one may be old.
@@ -34,42 +34,6 @@ function Store() {
       </tr>`)}
     <//>
     <${RaftLogs} />
-  <//>`;
-}
-
-const listed = (names) => (names.length > 16 ? `${names.slice(0, 8).join(", ")} and ${names.length - 8} more` : names.join(", "));
-
-// The clients of a member that is apart are not served, although its side takes writes.
-export const toneOf = (side) => (side.tone === "ok" && side.apart.length ? "unknown" : side.tone);
-
-const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
-  <h3>${sign(toneOf(side))} ${side.title}</h3>
-  ${!alone && html`<p class="names">${name(listed(side.machines.length ? side.machines : side.members))}</p>`}
-  <p>${side.text} ${side.apart.length > 0 && html`<b>${side.apart.join(" ")}</b>`}</p>
-  ${Object.keys(side.ledger).length > 0 && html`<table class="ledger">
-    <thead><tr><th scope="col">Clients</th>${Object.keys(OUTCOMES).map((outcome) => html`<th scope="col">${outcome}</th>`)}</tr></thead>
-    <tbody>${Object.entries(side.ledger).map(([row, counts]) => html`<tr><th scope="row">${row}</th>
-      ${Object.values(OUTCOMES).map((tone, n) => html`<td class=${counts[n] ? `count-${tone}` : ""}>${counts[n]}</td>`)}</tr>`)}
-    </tbody></table>`}
-</div>`;
-
-function Sides() {
-  const { sides = [], clients } = shown();
-  const tools = !model.past && !isMember() && html`
-    <button class="quiet" id="clients" disabled=${!mayChange()} onClick=${() => act("clients", { on: !clients })}>${clients ? "Stop" : "Start"} clients</button>`;
-  return html`<${Card} id="sides" title=${sides.length > 1 ? "What each side can do" : "What the store's clients get"} tools=${tools}>
-    ${sides.map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}
-    ${!model.past?.run && !isMember() && empty(clients ? "A serializable read asks no majority, so it may be stale."
-      : "Clients write and read one key, from each master. They start with your first fault.")}
-  <//>`;
-}
-
-function LastCut() {
-  const { sides = [], lastCut } = shown();
-  if (!lastCut || sides.length > 1) return null;
-  const back = () => travel(Math.max(lastCut.since, lastCut.until - 0.1));
-  return html`<${Card} id="last-cut" title="The last cut, until ${clock(lastCut.until)}" tools=${html`<button class="quiet" onClick=${back}>Go back to it</button>`}>
-    <div class="tiles">${lastCut.sides.map((side) => html`<${Side} side=${side} />`)}</div>
   <//>`;
 }
 

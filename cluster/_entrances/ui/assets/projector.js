@@ -1,15 +1,15 @@
 // The view for a room: the map, Raft's logs, what each side can do, and one sentence, in large type and without scrolling.
 
 import { Component } from "./preact.min.js";
-import { RaftLogs, toneOf } from "./cluster.js";
+import { RaftLogs } from "./cluster.js";
 import { SPEEDS, control } from "./cluster_time.js";
 import { act, all, mayChange, model, now, shown, strike, toPresent, update } from "./model.js";
 import { clock, html, sign } from "./parts.js";
+import { LargeSides } from "./sides.js";
 import { jump, playOrPause } from "./slider.js";
 import { LiveMap } from "./topology.js";
 
 const AROUND_THE_MAP = 128; // pixels: the sentence and the controls
-const MOST_SIDES = 3;
 
 // The latest fault or heal, or else a decision that has come after it.
 function justHappened() {
@@ -61,18 +61,6 @@ function onKey(event) {
   if (!event.repeat) found[3]();
 }
 
-// Of the counts of the ordinary view, it says only whether each kind of request is mostly answered.
-function served({ ledger }) {
-  return Object.entries(ledger).map(([row, [answered, stale, refused, unanswered]]) => {
-    const [tone, word] = refused + unanswered > answered + stale ? ["fail", "fail"] : stale ? ["unknown", "stale"] : answered ? ["ok", "work"] : [];
-    return word && html`<span class="nowrap">${sign(tone)} ${row}: ${word}</span>`;
-  });
-}
-
-const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
-  <b>${sign(toneOf(side))} ${side.title}</b>${!alone && html`<p class="name">${side.machines.join(", ")}</p>`}
-  <p>${side.text}</p><p class="served">${served(side)}</p></div>`;
-
 export class Projector extends Component {
   componentDidMount() {
     addEventListener("keydown", onKey);
@@ -83,7 +71,7 @@ export class Projector extends Component {
   }
 
   render() {
-    const { sides = [], problem } = shown();
+    const { problem } = shown();
     const { time, text } = this.props.question ? { time: -1, text: this.props.question } : justHappened();
     const error = model.notice?.tone === "fail" ? model.notice.text : problem;
     const speed = model.live.time && (model.live.time.stopped ? "stopped" : model.live.time.speed === "max" ? "fastest" : `${model.live.time.speed} ×`);
@@ -91,7 +79,7 @@ export class Projector extends Component {
       <p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${ago(now() - time)}:</span> `}<bdi>${capital(text)}</bdi>`}</p>
       <${LiveMap} room=${innerHeight - AROUND_THE_MAP} />
       <aside>${all("member/").length > 0 && html`<section><b>Raft's logs: the term of each entry</b><${RaftLogs} /></section>`}
-        ${sides.filter((side) => side.title).slice(-MOST_SIDES).map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}</aside>
+        <${LargeSides} /></aside>
       <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap">${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
         ${keys().map(([key, name, does, press]) => html`<button key=${key} onClick=${press}><kbd>${name}</kbd> ${does}</button>`)}</div>
     </main>`;
