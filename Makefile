@@ -5,6 +5,7 @@
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
+SCRIPT_TOOLS := $(VENV)/javascript
 SEED ?= 0
 TIERS ?= fast slow
 JOBS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 8 ? n : 8)))
@@ -29,6 +30,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: picture tour quick usage test test-all test-rest soak lanes pure plain proc lint types check coverage constraints
 .PHONY: mutants differential fidelity conformance durations cores core-types mypy-cache test-cache sim bench site bytecode clean
+.PHONY: scripts check-scripts node
 
 tour:
 	@CAPSTAN_VENV="$(VENV)" $(PYTHON) launch.py tour
@@ -56,7 +58,7 @@ test-all: cores
 	+@$(MAKE) --no-print-directory test; first=$$?; $(MAKE) --no-print-directory test-rest && exit $$first
 
 test-rest: cores bytecode
-	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-types timed-coverage; first=$$?; \
+	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-types timed-coverage timed-check-scripts; first=$$?; \
 		$(MAKE) --no-print-directory lanes TIERS=slow && exit $$first
 
 # ARGS=--help has the options. Tests on real processes often wait, so there is one job more than there are cores.
@@ -129,7 +131,14 @@ types: $(VENV)/.installed
 	$(BIN)/mypy
 	$(BIN)/python -m tests.mac.type_check
 
-check: lint types
+# The pages' scripts need Node.js, so `make test` leaves them out. `make scripts` formats them before it checks them.
+check-scripts: $(SCRIPT_TOOLS)/.installed
+	$(BIN)/python -m tests.javascript $(SCRIPT_TOOLS) $(FILES)
+
+scripts: $(SCRIPT_TOOLS)/.installed
+	@$(BIN)/python -m tests.javascript --format $(SCRIPT_TOOLS) $(FILES)
+
+check: lint check-scripts types
 	$(BIN)/python -m pytest -q tests/test_architecture.py
 
 sim: $(VENV)/.installed
@@ -158,6 +167,16 @@ $(VENV)/.test: pyproject.toml tests/constraints.txt
 
 $(VENV)/.installed: $(VENV)/.test
 	@$(INSTALL) dev
+	@touch $@
+
+node:
+	@command -v node >/dev/null && command -v npm >/dev/null || { echo "error: the checks of the pages' scripts need \
+	Node.js; install Node.js 20 or later with npm, or check only the Python with 'make lint types'" >&2; exit 1; }
+
+$(SCRIPT_TOOLS)/.installed: tests/javascript/package.json tests/javascript/package-lock.json | node $(VENV)/.test
+	@mkdir -p $(@D)
+	@cp $^ $(@D)
+	cd $(@D) && npm ci --include=dev --ignore-scripts --no-audit --no-fund
 	@touch $@
 
 # Pins the newest versions that pyproject.toml allows, for every supported Python and system.

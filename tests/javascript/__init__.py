@@ -1,0 +1,1 @@
+"""The formatter, the linter and the type check of the pages' scripts (docs/contributing/testing.md)."""
