@@ -13,6 +13,8 @@ from cluster._base.errors import UsageError
 
 HOSTS = "hosts"
 """The value of `only` for a cluster that has nothing but added hosts."""
+STORE = "store"
+"""The value of `only` for a cluster that has the members of the store, and perhaps added hosts."""
 PRINTED = "printed"
 """The event of the journal that has the `text` of a `print` or of `logging` in the user's code."""
 TRACEBACK = "traceback"

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any, TypeVar
 
-from cluster._base.added_hosts import HOSTS, AddedHosts
+from cluster._base.added_hosts import HOSTS, STORE, AddedHosts
 from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE, AddressPlan
 from cluster._base.cluster_names import check_member_name
 from cluster._base.errors import UsageError
@@ -504,6 +504,8 @@ class ClusterSpec:
     """Whether the masters are Nodes too, as under kubeadm."""
     kubelet: Mapping[str, Any] = field(default_factory=dict)
     """Fields of a KubeletConfiguration for all nodes."""
+    store_alone: bool = False
+    """Whether the masters run nothing of Capstan's but the members of the store."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -514,7 +516,7 @@ class ClusterSpec:
             (self.workers <= 3000 or not self.cloud, "workers", "0 to 3000 with --cloud"),
             (len({*self.worker_numbers}) in (0, self.workers), "worker_numbers", "none, or one for each worker"),
             (
-                self.etcd is not None or bool(self.stores or self.only) or 1 <= self.members <= self.masters,
+                self.etcd is not None or bool(self.stores) or not self.has_store or 1 <= self.members <= self.masters,
                 "store",
                 "1 to the number of masters",
             ),
@@ -533,6 +535,7 @@ class ClusterSpec:
             (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
             (1 <= self.subnet <= 254, "subnet", "1 to 254"),
             (self.engine == "etcd" or self.etcd is None, "etcd", "URLs (--etcd) only with engine etcd"),
+            (not (self.store_alone and self.workers), "workers", "0 in a cluster of the store alone"),
             (self.federation is None or not self.workers, "workers", "0, since a hub runs no pods"),
         )
         for holds, name, right in checks:
@@ -582,8 +585,14 @@ class ClusterSpec:
 
     @property
     def only(self) -> str:
-        """HOSTS if the cluster consists of added hosts alone, and else ""."""
+        """STORE or HOSTS if the cluster consists of those alone, and so has no API. It is "" for a whole cluster."""
+        if self.store_alone:
+            return STORE
         return HOSTS if self.added and not self.masters and not self.workers else ""
+
+    @property
+    def has_store(self) -> bool:
+        return self.only != HOSTS
 
     @property
     def addons(self) -> tuple[str, ...]:

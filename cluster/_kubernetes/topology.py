@@ -195,7 +195,7 @@ def placements(spec: ClusterSpec, folders: ClusterPaths | None = None) -> list[P
         Placement(name, machine, _etcd_member(spec, name, folders) if spec.runs_etcd else store_spec(spec, name))
         for name, machine in store_machines(spec).items()
     ]
-    for i in range(spec.masters):
+    for i in range(0 if spec.only else spec.masters):
         result += master_hosts(spec, i, folders)
     for machine in nodes(spec):
         result += worker_hosts(spec, machine, folders)
@@ -237,7 +237,7 @@ def _surroundings(spec: ClusterSpec, name: Address, machine: str, folders: Clust
         "prefer": nearest(spec, near),
         "engine": spec.engine,
         "etcd": None if etcd is None else asdict(etcd),
-        "apiservers": apiservers(spec, near),
+        "apiservers": () if spec.only else apiservers(spec, near),
     }
 
 
@@ -445,7 +445,7 @@ def cloud_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placeme
 
 def balancer_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placement]:
     """Where the apiservers serve HTTPS: one address in front of them all, on a machine of its own."""
-    if folders is None or not folders.pki or not spec.masters:
+    if folders is None or not folders.pki or spec.only:
         return []
     servers = [{"machine": m, **_api_place(spec, m)} for m in masters(spec)]
     config = {**_api_place(spec, BALANCER), "servers": servers, "ca": f"{folders.pki}/ca.crt"}

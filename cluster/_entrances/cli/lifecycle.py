@@ -73,6 +73,12 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
     _warn_of_secret_arguments(spec, where)
     if output == "json":
         print(out.to_json({**report, "world": "sim", "seed": plan.seed} if is_simulated else report))
+    elif spec.store_alone:
+        runs = f"simulated with seed {plan.seed}" if is_simulated else f"in {ready:.2f} s"
+        print(f"cluster {cluster!r} is up: {counted(spec.members, 'member')} of the store {spec.engine}, {runs}")
+        _print_added(spec)
+        for line in labs:
+            print(line)
     elif spec.only:
         print(f"cluster {cluster!r} is up: {counted(len(placements(spec)), 'host')} in {started:.2f} s")
         _print_added(spec)
@@ -206,7 +212,7 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
 
 
 def _leader_clause(spec: ClusterSpec, leader: str) -> str:
-    return "" if spec.only else f"store leader: {leader or 'none'}; "
+    return f"store leader: {leader or 'none'}; " if spec.has_store else ""
 
 
 @click.command("node")

@@ -156,8 +156,10 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
 def _missing_components(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
     if shape.only == "hosts":
         return []
-    if spec.only:
+    if not spec.has_store:
         return ["a store"]
+    if spec.only and shape.only == "cluster":
+        return ["apiservers"]
     wanted = {"masters": shape.masters, "workers": shape.workers if shape.only == "cluster" else 0}
     missing = [f"{count} {name}" for name, count in wanted.items() if getattr(spec, name) < count]
     return missing if shape.engine == spec.engine else [*missing, f"engine {shape.engine}"]
@@ -254,7 +256,7 @@ async def boot(context: RunContext) -> None:
 
 async def delete_workload_data(context: RunContext) -> None:
     """Delete the keys and objects that workloads wrote. Called before and after a run in a cluster that stays up."""
-    if context.spec.only:
+    if not context.spec.has_store:
         return
     store, start = await context.store(), PREFIX.encode()
     await store.delete(start, prefix_end(start), timeout=API_TIMEOUT)
@@ -286,7 +288,7 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
     """Wait until the store has a leader and every node is Ready. TimeoutError says what is missing."""
     loop, within = asyncio.get_running_loop(), ready_timeout(context.spec)
     end = loop.time() + within
-    elects = not context.spec.only and (context.spec.engine in OWN_KEY_SPACE or context.spec.runs_etcd)
+    elects = context.spec.has_store and (context.spec.engine in OWN_KEY_SPACE or context.spec.runs_etcd)
     while elects and not leader_of(await observer.member_statuses(), context.spec):
         if loop.time() >= end:
             raise TimeoutError(f"the store has no leader after {within:g} s")

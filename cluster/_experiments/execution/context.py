@@ -143,6 +143,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             added=added_hosts_of(scenario),
             master_nodes=shape.master_nodes,
             kubelet=shape.kubelet,
+            store_alone=shape.only == "store",
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None
@@ -370,7 +371,7 @@ class RunContext:
         )
         if spec.federation is None:
             shape = replace(shape, master_nodes=spec.master_nodes, kubelet=spec.kubelet)
-            return replace(shape, add=spec.added, only="hosts" if spec.only else "cluster")
+            return replace(shape, add=spec.added, only=spec.only or "cluster")
         members = {}
         for name, member in spec.federation.members.items():
             count = sum(machine.startswith(f"{name}.worker-") for machine in machines)

@@ -23,7 +23,7 @@ async def collect(context: RunContext) -> dict[str, Any]:
     """Returns {"store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "keys": {key: value},
     "conflicts": [...]}. Only the engine `eventual` has "conflicts". If the keys cannot be read, "problem" says why. If
     the replicas differ, "differences" names keys in which they do. "behind" has those that do not catch up."""
-    if context.spec.only:
+    if not context.spec.has_store:
         return {}
     replicas, unanswered = await _replicas(context)
     found: dict[str, Any] = {"store": replicas}

@@ -280,7 +280,7 @@ class Observer:
 
     async def member_statuses(self) -> Mapping[Address, MemberStatus]:
         """The status of each store member that answers in time. All running members are queried at once."""
-        if self.context.spec.only:
+        if not self.context.spec.has_store:
             return {}
         store, hosts = await self.context.store(), await self.context.world.host_statuses()
         started = [name for name in self.context.members if name in hosts]  # none with a real etcd

@@ -100,6 +100,9 @@ async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[
     """Starts a worker, by default with the lowest free number. Returns its name and those of its hosts."""
     if context.spec.federation is not None:
         raise UsageError("a hub has no workers", place="node add", remedy="add one to a member: --cluster MEMBER")
+    if context.spec.store_alone:
+        remedy = "start another cluster without --only"
+        raise UsageError("a cluster of the store alone has no workers", place="node add", remedy=remedy)
     if context.spec.only:
         raise UsageError(
             "a cluster of added hosts alone has no workers", place="node add", remedy="raise their `count`"

@@ -270,20 +270,25 @@ class Session:
 
     async def store(self) -> Store:
         """A client of the store's members."""
-        self._require_components()
+        self._require_store()
         if self._store is None:
             from store.engines import engine
 
             self._store = engine(self.spec.engine, self.etcd).client(await self.rpc(), members(self.spec), None)
         return self._store
 
-    def _require_components(self) -> None:
-        if self.spec.only:
+    def _require_store(self) -> None:
+        if not self.spec.has_store:
             remedy = "`logs --component NAME` shows a host's log; for objects, start another cluster without --only"
             raise UsageError("this cluster has added hosts alone, and no store or API", place=self.name, remedy=remedy)
 
     async def _servers(self) -> list[str]:
-        self._require_components()
+        self._require_store()
+        if self.spec.only:
+            remedy = (
+                f"{suggest(self.folder, 'store status')} shows it; for objects, start another cluster without --only"
+            )
+            raise UsageError("this cluster is the store alone, and has no API", place=self.name, remedy=remedy)
         status = await self.world.status()
         hosts = status["hosts"]
         running = [a for a in apiservers(self.spec) if hosts.get(a, {}).get("state") == "running"]

@@ -105,7 +105,7 @@ async def _examine(layout: Layout, *, is_member: bool) -> list[Finding]:
         if layout.boots("apiserver-0").exists():  # a restored cluster has only its authority until the first `up`
             found += check_issued(where, spec)
     lost: Collection[str] = ()
-    if spec.engine == "raft" and not spec.only:
+    if spec.engine == "raft" and spec.has_store:
         with looking_at("store"):
             census = await take_census(layout, spec)
             lost = census.survey.lost

@@ -115,7 +115,7 @@ def _as_targets(names: Sequence[str], among: Sequence[str]) -> str:
 
 async def store_leader(session: Session, status: Status, timeout: float) -> str:
     """Empty if no member that answers within `timeout` leads."""
-    if session.spec.only:
+    if not session.spec.has_store:
         return ""
     store, names = await session.store(), members(session.spec)
     leaders: list[tuple[int, str]] = []
@@ -138,7 +138,7 @@ async def check_store(session: Session, status: Status) -> list[Finding]:
     from cluster._library.connection.store_clients import SAME_REVISIONS, maintenance_client
 
     where, spec, names = session.folder, session.spec, members(session.spec)
-    if spec.engine == "eventual" or spec.only:
+    if spec.engine == "eventual" or not spec.has_store:
         return []
     running, end = answering(status, names), time.monotonic() + PATIENCE
     while not await store_leader(session, status, PATIENCE):

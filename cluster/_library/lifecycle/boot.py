@@ -242,6 +242,8 @@ async def complete(session: Session, hosts: list[str], stamp: float, *, wait: bo
     """Waits for hosts that were started after the wall time `stamp` and for the nodes, and installs the add-ons."""
     await startup.wait_started(session, hosts)
     if session.spec.only:
+        if wait and not session.is_simulated:  # a simulated one stays at time 0, so that its first election can be seen
+            await _wait_for_leader(session)
         return
     if session.spec.addons:
         await session.client()  # once, before two tasks use it
@@ -253,6 +255,20 @@ async def complete(session: Session, hosts: list[str], stamp: float, *, wait: bo
         await installing
     finally:
         installing.cancel()
+
+
+async def _wait_for_leader(session: Session) -> None:
+    """Waits for the leader of a store alone. It asks the members only for their status, which adds to no log."""
+    spec = session.spec
+    if not spec.has_store or not (spec.engine in OWN_KEY_SPACE or spec.runs_etcd):
+        return
+    limit = ready_timeout(spec, BOOT_LIMIT)
+    end = time.monotonic() + limit
+    while not await running.store_leader(session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT):
+        if time.monotonic() > end:
+            remedy = f"see {suggest(session.folder, 'doctor')}"
+            raise UsageError(f"the store has no leader after {limit:g} s", remedy=remedy, status=1)
+        await asyncio.sleep(0.05)
 
 
 async def _install_addons(session: Session) -> None:

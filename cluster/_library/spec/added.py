@@ -8,7 +8,8 @@ from contextlib import suppress
 from types import FunctionType
 from typing import Any
 
-from cluster._base.added_hosts import HOSTS, AddedHosts, check_placement, hosts_of
+from cluster._base import timer_support
+from cluster._base.added_hosts import HOSTS, STORE, AddedHosts, check_placement, hosts_of
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import masters, workers
@@ -18,6 +19,10 @@ _EXAMPLE = "such as detector=detector.py:run,count=3,timeout=2"
 _WITH_COMMA = """write NAME=VALUE, or for a value with a comma 'n={"run": "n.py:run", "args": {"peers": "a,b"}}'"""
 _WITHOUT_COMPONENTS = ("add", "only", "subnet", "bus_curve", "log_level", "wait", "world")
 """The options of `up` that have a meaning with `--only hosts`."""
+_OF_STORE = (*_WITHOUT_COMPONENTS, "masters", "engine", "store_options", "profile", "timers", "replace", "cert_days")
+"""Those that have one with `--only store`."""
+_OPTIONS = {"engine": "--store", "store_options": "--store-option", "timers": "--timer", "pull": "--pull-images"}
+"""The options whose names differ from those of their values."""
 
 
 def read(words: Sequence[str]) -> dict[str, AddedHosts]:
@@ -83,17 +88,40 @@ def _value(text: str) -> Any:
 
 
 def with_only(flags: dict[str, Any], given: Sequence[str]) -> dict[str, Any]:
-    """Returns the options without masters and workers if the cluster has only added hosts. Raises UsageError."""
-    if flags.get("only") != HOSTS:
-        if flags.get("masters") == 0:
-            raise UsageError("masters=0 is not possible", place="cluster", remedy="1 to 9, or --only hosts")
+    """Returns the options without the machines that `--only` leaves out. Raises UsageError."""
+    only = flags.get("only")
+    if only != HOSTS and flags.get("masters") == 0:
+        raise UsageError("masters=0 is not possible", place="cluster", remedy="1 to 9, or --only hosts")
+    if not only:
         return flags
+    without_workers = {**flags, "workers": 0, "runtime": "simulated", "dns": False}
+    if only == STORE:
+        _refuse_others(given, _OF_STORE, "the store")
+        return without_workers
     if not flags["add"]:
         raise UsageError("this cluster would have no host", place="--only", remedy=f"give {OPTION}, {_EXAMPLE}")
-    if needless := [name for name in given if name not in _WITHOUT_COMPONENTS]:
-        option = "--store" if needless[0] == "engine" else f"--{needless[0].replace('_', '-')}"
-        raise UsageError("has no meaning in a cluster of added hosts alone", place=option, remedy="leave it out")
-    return {**flags, "masters": 0, "workers": 0, "runtime": "simulated", "dns": False}
+    _refuse_others(given, _WITHOUT_COMPONENTS, "added hosts")
+    return {**without_workers, "masters": 0}
+
+
+def _refuse_others(given: Sequence[str], meaningful: Sequence[str], parts: str) -> None:
+    for name in given:
+        if name not in meaningful:
+            option = _OPTIONS.get(name, f"--{name.replace('_', '-')}")
+            raise UsageError(f"has no meaning in a cluster of {parts} alone", place=option, remedy="leave it out")
+
+
+def check_store_alone(spec: ClusterSpec) -> None:
+    """Raises UsageError for a timer or a replacement of a component that the store alone does not have."""
+    if not spec.store_alone:
+        return
+    for name in spec.timers:
+        if name not in timer_support.STORE_OPTIONS:
+            remedy = f"one of {', '.join(timer_support.STORE_OPTIONS)}"
+            raise UsageError(f"a cluster of the store alone has no timer {name}", place="--timer", remedy=remedy)
+    for name in spec.replace:
+        if name.partition("-")[0] != STORE:
+            raise UsageError(f"a cluster of the store alone has no {name}", place="--replace", remedy="leave it out")
 
 
 def check(spec: ClusterSpec) -> None:

@@ -13,7 +13,7 @@ import click
 from click.core import ParameterSource
 
 from cluster._base import timers
-from cluster._base.added_hosts import HOSTS
+from cluster._base.added_hosts import HOSTS, STORE
 from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE
 from cluster._base.config import ENGINES, PROFILES, UNSAFE_SYSCTLS, ClusterSpec, engine_for, labs_in
 from cluster._base.errors import UsageError
@@ -64,6 +64,7 @@ FIXED = {
     "pod_network": "--pod-network",
 }
 """Options that cannot change while there is data: it depends on the members, their engine and the addresses."""
+_PARTS = {"": "masters", STORE: "the store alone", HOSTS: "added hosts alone"}
 
 
 def _keep_master_nodes(where: Path, old: ClusterSpec, flags: Mapping[str, Any], given: list[str]) -> None:
@@ -75,18 +76,17 @@ def _keep_master_nodes(where: Path, old: ClusterSpec, flags: Mapping[str, Any], 
 def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
     """The options for `up`: of a cluster that exists, those not given are as before, and UsageError for one that cannot
     change."""
-    flags = {**flags, "engine": engine_for(flags["engine"], is_store_alone=False)}
+    old = load_spec(where) if (where / "cluster.json").exists() else None
+    is_store_alone = flags.get("only") == STORE if old is None else old.store_alone
+    flags = {**flags, "engine": engine_for(flags["engine"], is_store_alone=is_store_alone)}
     if "dns_upstream" in given:
         upstream_servers(flags["dns_upstream"])
     if (network := flags.get("pod_network", LOOPBACK)) not in POD_NETWORKS:
         raise UsageError(f"unknown pod network {network!r}", place="--pod-network", remedy=" or ".join(POD_NETWORKS))
-    if not (where / "cluster.json").exists():
-        if flags.get("only"):
-            return added.with_only(flags, given)
+    if old is None:
         return _for_new_cluster(added.with_only(flags, given), given)
-    old = load_spec(where)
     before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd), "add": old.added, "only": old.only}
-    before["engine"] = engine_for(old.engine, is_store_alone=False)  # its members then take over the older files
+    before["engine"] = engine_for(old.engine, is_store_alone=is_store_alone)  # its members take over the older files
     before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
     if "store" in labs_in(parse_replace(flags.get("replace", ()))) and "store" not in labs_in(old.replace):
         problem = f"cluster {where.name!r} has the data of another store, which a lab's Raft cannot take over"
@@ -97,11 +97,8 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     for name, option in FIXED.items():
         if name in given and flags[name] != before[name]:
             remedy = "`down --wipe` first, or another --cluster"
-            raise UsageError(
-                f"cluster {where.name!r} has {'masters' if name == 'only' else before[name]}",
-                place=option,
-                remedy=remedy,
-            )
+            has = _PARTS[old.only] if name == "only" else before[name]
+            raise UsageError(f"cluster {where.name!r} has {has}", place=option, remedy=remedy)
     if old.engine == "etcd" and "etcd" in given and bool(flags["etcd"]) == old.runs_etcd:
         has = "runs its own etcd" if old.runs_etcd else "has its objects in an etcd outside of it"
         remedy = "`down --wipe` first, or another --cluster"
@@ -119,6 +116,8 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
 
 def _for_new_cluster(flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
     flags = {**flags, "timers": timer_options.changed({}, flags.get("timers", ()))}
+    if flags.get("only"):
+        return flags
     if flags.get("pod_network") == PRIVATE:  # neither the size nor the machine may choose a runtime without containers
         given = [*given, "runtime"]
     return with_runtime(with_packs(flags, given) if "pack" in flags else flags, given)
@@ -184,10 +183,12 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         added=flags.get("add", {}),
         master_nodes=flags.get("master_nodes", False),
         kubelet=flags.get("kubelet", {}),
+        store_alone=flags.get("only") == STORE,
     )
     if spec.ingress and spec.runtime == "simulated":
         raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime container")
     check_runtime(spec)
+    added.check_store_alone(spec)
     timer_options.check(spec)
     check_options(spec)
     check_replacements(spec)
@@ -275,9 +276,9 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 )
 @click.option(
     "--only",
-    type=click.Choice((HOSTS,)),
+    type=click.Choice((STORE, HOSTS)),
     callback=lambda context, parameter, value: value or "",
-    help="Start only the added hosts, and no component of Capstan.",
+    help="Start only the members of the store and the added hosts, or only the added hosts.",
 )
 @click.option("--without", multiple=True, type=click.Choice((*DISPENSABLE, NONE)), help="Do not start a component.")
 @click.option(
