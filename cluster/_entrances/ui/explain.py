@@ -54,6 +54,9 @@ def describe_side(side: Side, members: Members, engine: str, added: Collection[s
     elif engine == "eventual" and running:
         tone, title = "ok", f"No leader needed: {count}"
         text = "Each member answers by itself. Reads may be stale, and of two conflicting writes one is lost."
+    elif engine == "eventual":
+        tone, title = "fail", f"No member answers: {count}"
+        text = "Any one of its members could take writes, if it ran."
     elif not _is_majority(running, members):
         tone, title = "fail", f"Minority: {count}"
         text = f"{leader} still takes itself for the leader. " if leader else ""
@@ -72,26 +75,44 @@ def describe_side(side: Side, members: Members, engine: str, added: Collection[s
     return {"tone": tone, "title": title, "text": text, "leader": leader if tone == "ok" else "", **names}
 
 
+def with_warning(side: dict[str, Any]) -> dict[str, Any]:
+    """Returns a side as the page shows it. One that takes writes is not ok if it gives stale answers."""
+    return side | {"tone": "unknown"} if side["tone"] == "ok" and side["stale"] else side
+
+
+def _disagree(working: Sequence[Mapping[str, Any]]) -> bool:
+    return len(working) > 1 and any(side.get("stale") for side in working)
+
+
+def _state_of_store(sides: Sequence[Mapping[str, Any]], engine: str) -> str:
+    working = [side for side in sides if side["tone"] == "ok"]
+    if working and (leader := working[0]["leader"]):
+        return f"{leader} leads the {'majority, which goes on' if len(sides) > 1 else 'store'}."
+    if _disagree(working):
+        return "The sides disagree: each takes writes, and their clients get stale answers."
+    if working:
+        return "Every running member of the store takes writes."
+    if engine == "eventual":
+        return "No member of the store answers: nothing can be changed."
+    if any(side["tone"] == "unknown" for side in sides):
+        return "The store is electing a leader."
+    return "The store has no majority: nothing can be changed."
+
+
 def headline(
     sides: Sequence[Mapping[str, Any]],
     faults: int,
     not_ready: Sequence[str],
     troubles: Sequence[str] = (),
     zones: Mapping[str, str] | None = None,
-) -> dict[str, str]:
+    engine: str = "raft",
+) -> dict[str, Any]:
     """Sums the cluster up. Its tone is ok only if nothing at all is known to be wrong.
 
     `sides` are from `describe_side`, `troubles` are sentences about objects, and `zones` has the zone of each node."""
     working = [side for side in sides if side["tone"] == "ok"]
     leader = working[0]["leader"] if working else ""
-    if leader:
-        store = f"{leader} leads the {'majority, which goes on' if len(sides) > 1 else 'store'}."
-    elif working:
-        store = "Every member of the store takes writes."
-    elif any(side["tone"] == "unknown" for side in sides):
-        store = "The store is electing a leader."
-    else:
-        store = "The store has no majority: nothing can be changed."
+    store = _state_of_store(sides, engine)
     first = ""
     if len(sides) > 1:
         cut = [name for side in sides[:-1] for name in side["machines"] or side["members"]]
@@ -100,12 +121,15 @@ def headline(
     elif faults:
         first = f"{_in_force(faults)} "
     wrong = [why for side in working for why in side.get("apart", ())][:2]
+    if len(sides) == 1 and sides[0].get("stale"):
+        wrong.append("Clients get stale answers.")
     wrong += [f"{_subject(not_ready)} not Ready."] if not_ready else []
     wrong += troubles[:1]
     if (more := len(troubles) - 1) > 0:
         wrong.append(f"{more} more {'object needs' if more == 1 else 'objects need'} attention.")
     tone = "fail" if not working else "unknown" if first or wrong else "ok"
-    return {"tone": tone, "text": " ".join((first + store, *wrong)), "leader": leader}
+    line: dict[str, Any] = {"tone": tone, "text": " ".join((first + store, *wrong)), "leader": leader}
+    return line | {"disagree": True} if _disagree(working) else line
 
 
 def describe_groups(groups: Sequence[Side]) -> list[dict[str, Any]]:

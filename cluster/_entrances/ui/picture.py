@@ -1,7 +1,7 @@
 """What the page shows of a cluster, as plain values by key, made from what was observed.
 
 host/NAME  member/NAME  holder/LEASE  object/KIND/NAMESPACE/NAME  fault/ID  event/NUMBER  timer/KEY
-cluster  problem  headline  latest  links  traffic  flights  sides  lastCut  round  labs
+cluster  problem  headline  latest  links  traffic  flights  sides  lastCut  healed  round  labs
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster._base.addresses import BALANCER
-from cluster._entrances.ui import explain, network, objects
+from cluster._entrances.ui import explain, explain_clients, network, objects
 from cluster._entrances.ui.application import Answer, Application
 from cluster._entrances.ui.ledger import Ledger
 from cluster._entrances.ui.network import Fault, Side
@@ -43,7 +43,7 @@ class Picture:
         self.engine = engine
         self.concealed = False
         self.values: dict[str, Any] = {}
-        self.ledger = Ledger()
+        self.ledger = Ledger(self._outdate)
         self.machine_of: dict[str, str] = {}
         self.clients: Mapping[str, str] = {}
         self.added: Collection[str] = ()
@@ -73,6 +73,9 @@ class Picture:
         self._worded: Record | None = None
         self.catching_up = False
         """True while a new connection learns the state, in which what it finds did not happen just now."""
+
+    def _outdate(self) -> None:
+        self.outdated = True
 
     def put(self, key: str, value: Any) -> None:
         """None removes it."""
@@ -120,6 +123,7 @@ class Picture:
         self.faults(now, [fault for fault in self._faults if fault.origin != healed])
         self._faults, self._application, self._commits = (), Application(self._show_object), deque([(0.0, 0)])
         self._timers, self._latest = Timers(), None
+        self.ledger = Ledger(self._outdate)  # the cluster may have gone back in time
         for name in [*self.machine_of, *self._members]:
             self.remove_host(name)
         for key in [key for key in self.values if not key.startswith(("event/", "problem", "links"))]:
@@ -273,11 +277,25 @@ class Picture:
             shown = {"text": fault.text, "hit": fault.hit, "until": fault.until, "origin": fault.origin}
             self.put(f"fault/{fault.id}", {**shown, "ids": list(fault.ids)} if fault.ids else shown)
         if before != after:
-            if len(self._sides) > 1:
+            if len(self.values.get("sides", ())) > 1:
                 self.put("lastCut", {"sides": self.values["sides"], "since": self.ledger.since, "until": now})
             self.ledger.restart(now)
+        if after - before:
+            self.ledger.forget_healed_cut()
         self._faults, self._announced = faults, {(fault.id, fault.since) for fault in faults}
+        if before != after:
+            self._find_sides()  # at once, since the next request belongs to the new sides
         self.outdated = True
+
+    def _find_sides(self) -> None:
+        members = sorted(self._members)
+        given = ([(fault.effect, fault.rules) for fault in self._faults], dict(self.machine_of), members)
+        if given != self._network:
+            self._network = given
+            self.put("links", network.link_states(self.machine_of, self._faults))
+            inner = {host: machine for host, machine in self.machine_of.items() if machine != BALANCER}
+            self._sides = network.sides(inner, members, self._faults)
+        self.ledger.divide([side.machines for side in self._sides])
 
     def _derive(self) -> None:
         if (latest := self._latest) is not None and latest is not self._worded:
@@ -286,12 +304,7 @@ class Picture:
         members = self.members()
         for name, member in members.items():
             self.put(f"member/{name}", member)
-        given = ([(fault.effect, fault.rules) for fault in self._faults], dict(self.machine_of), list(members))
-        if given != self._network:
-            self._network = given
-            self.put("links", network.link_states(self.machine_of, self._faults))
-            inner = {host: machine for host, machine in self.machine_of.items() if machine != BALANCER}
-            self._sides = network.sides(inner, list(members), self._faults)
+        self._find_sides()
         if self.only_added and self.machine_of:
             groups = explain.describe_groups(self._sides)
             self.put("sides", groups)
@@ -303,15 +316,16 @@ class Picture:
         added = self._added_states()
         sides = [
             explain.describe_side(side, members, self.engine, added)
-            | {"ledger": self.ledger.rows(side.machines + outside)}
+            | explain_clients.describe_answers(self.ledger, side.machines + outside, is_cut=not outside)
             for side in self._sides
         ]
         known = (self.values.get(f"object/Node//{machine}") for machine in sorted(set(self.machine_of.values())))
         nodes = [node for node in known if node]
         not_ready = [node["name"] for node in nodes if node["tone"] != "ok"]
         zones = {node["name"]: node["zone"] for node in nodes}
-        self.put("sides", sides)
-        line = explain.headline(sides, len(self._faults), not_ready, self._troubles(), zones)
+        self.put("sides", [explain.with_warning(side) for side in sides])
+        self.put("healed", explain_clients.describe_healing(self.ledger.cut))
+        line = explain.headline(sides, len(self._faults), not_ready, self._troubles(), zones, self.engine)
         self.put("headline", explain.with_stopped_hosts(line, added))
 
     def _added_states(self) -> dict[str, str]:
