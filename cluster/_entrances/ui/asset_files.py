@@ -10,7 +10,7 @@ TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".s
 OWN, REPORT = Path(__file__).with_name("assets"), Path(__file__).parents[2] / "_experiments" / "report" / "assets"
 SHARED = (
     *("theme.css", "map.css", "map_model.js", "map_layout.js", "map_cards.js", "map.js"),
-    *("log_cells.css", "log_cells.js", "chain.css", "chain.js"),
+    *("states.css", "state_model.js", "state_drawing.js", "chain.css", "chain.js"),
 )
 
 

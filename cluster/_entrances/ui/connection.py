@@ -14,11 +14,12 @@ from typing import Any
 
 from cluster._base.addresses import split_machine
 from cluster._base.cluster_names import HUB, cluster_of, split
-from cluster._base.config import OWN_KEY_SPACE
+from cluster._base.config import OWN_KEY_SPACE, ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.gym import moves
 from cluster._entrances.ui import cluster_time
 from cluster._entrances.ui.clients import Clients
+from cluster._entrances.ui.earlier_states import earlier_states
 from cluster._entrances.ui.flights import SLOW, Flights
 from cluster._entrances.ui.network import Fault
 from cluster._entrances.ui.picture import HIDDEN, Picture
@@ -30,6 +31,7 @@ from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.report.beliefs import HUB_KINDS
+from cluster._experiments.report.state_views import StateViews
 from cluster._experiments.scenario.model import ClusterShape, MemberShape
 from cluster._experiments.scenario.semantics import POD_ADDONS
 from cluster._kubernetes.api.federation import names
@@ -104,6 +106,7 @@ class Connection:
         self._tail = JournalTail()
         self._flights = Flights()
         self._journals: list[Path] = []
+        self._boots: dict[str, int] = {}
         self._counting = False
         self._asked_at = -math.inf
         self.time: Mapping[str, Any] | None = None
@@ -122,9 +125,12 @@ class Connection:
     def shape(self) -> ClusterShape:
         """Returns a new cluster like this one, in which the simulator can repeat the clicks."""
         spec, numbers = self.context.spec, [split_machine(name)[1] for name in self.context.workers_ever]
-        if spec.only:
+        if not spec.has_store:
             return ClusterShape("hosts", add=spec.added)
         masters, engine = max(spec.masters, len(self.context.members)), spec.engine.replace("etcd", "raft")
+        if spec.store_alone:
+            shape = ClusterShape("store", masters, profile=spec.profile, engine=engine)
+            return replace(shape, options=spec.store_options, timers=spec.timers, add=spec.added)
         addons = tuple(name for name in spec.addons if name not in POD_ADDONS)
         shape = ClusterShape(
             "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons
@@ -209,6 +215,7 @@ class Connection:
         finally:
             self._picture.catching_up = False
         self._recall()
+        self._recall_states()
         values = self._picture.world_states()
         self._note_power([each for each in events if values.get(each["data"].get("machine")) == {"down"}])
         await self._ask_members()
@@ -226,6 +233,19 @@ class Connection:
             if picture.of(cluster_of(host)).values[f"host/{split(host)[1]}"]["state"] != "down"
         ]
         picture.recall(read_latest(self.world.layout.reasons, running, _RECALLED_BYTES).records)
+
+    def _recall_states(self) -> None:
+        picture, spec = self._picture, self.context.spec
+        kinds = {*spec.added, *(("store",) if _shows_states(spec) else ())}
+        if not kinds:
+            return
+        self._take_records(self.world.time())
+        boots = {name: boot for name, boot in self._boots.items() if name.rpartition("-")[0] in kinds}
+        records = earlier_states(self.world.layout.root / "journal", boots, self._tail.positions())
+        self._secrets.add_decisions(records)
+        picture.states = StateViews(self._secrets, spec.added)
+        for record in records:
+            picture.states.take(record)
 
     def _take_records(self, now: float) -> None:
         records = self._tail.read()
@@ -272,7 +292,9 @@ class Connection:
         cluster = {"name": self.session.name, "engine": picture.engine, "gym": picture.concealed}
         if self.session.is_simulated:
             cluster["simulated"] = True
-        picture.describe(cluster, self.context.spec.added, only_added=bool(self.context.spec.only))
+        if self.context.spec.store_alone:
+            cluster["storeAlone"] = True
+        picture.describe(cluster, self.context.spec.added, only_added=not self.context.spec.has_store)
         picture.set_members(self.context.member_names if self.context.spec.federation else None)
         picture.faults(now, faults)
         for name in picture.world_machines().keys() - hosts:
@@ -285,6 +307,7 @@ class Connection:
         labs = {name: host["lab"]["code"] for name, host in hosts.items() if "lab" in host}
         picture.put("labs", labs or None)
         picture.clients = {name: seat["machine"] for name, seat in status["seats"].items()}
+        self._boots = {name: host["boot"] for name, host in hosts.items()}
         self._journals = [self.world.layout.journal(name, host["boot"]) for name, host in hosts.items()]
         self._tail.follow(self._journals)
         self._counting = bool(status["rules"] or self.strikes.active)
@@ -356,13 +379,16 @@ class Connection:
         await asyncio.gather(*(self._ask_store(context, self._picture.of(context.cluster)) for context in known))
 
     async def _ask_store(self, context: RunContext, picture: Picture) -> None:
-        if context.spec.only:
+        if not context.spec.has_store:
             return
         store, found = await context.store(), self._leader_found[picture]
 
         async def ask(name: str) -> None:
-            fields = {"role": "silent"}
-            if picture.values.get(f"host/{name}", {}).get("state", "running") in ("running", HIDDEN):
+            fields: dict[str, Any] = {"role": "silent"}
+            if _shows_states(context.spec) and name not in picture.values.get("labs", ()):
+                self._take_records(self.world.time())
+                fields = self._as_shown(name)
+            elif picture.values.get(f"host/{name}", {}).get("state", "running") in ("running", HIDDEN):
                 with suppress(StatusError):
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]
@@ -380,6 +406,18 @@ class Connection:
         for name in own or context.members:
             picture.member(self.world.time(), name)
         await asyncio.gather(*map(ask, own or context.members))
+
+    def _as_shown(self, member: str) -> dict[str, Any]:
+        """Returns the status of a member from its state. A question would be among the messages that a class reads."""
+        state = self._picture.states.latest.get(member, {})
+        fields = {name: state[name] for name in ("role", "term", "commit") if name in state}
+        if "log" in state:
+            fields["last"] = state.get("last_index", len(state["log"]))
+        return {"role": "replica" if self._picture.engine == "eventual" else "follower", **fields}
+
+
+def _shows_states(spec: ClusterSpec) -> bool:
+    return bool(spec.store_options.get("show"))
 
 
 def elected_at(layout: Layout, member: str, term: int) -> float | None:

@@ -20,6 +20,8 @@ from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.own_hosts import has_only_added_hosts
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
+from cluster._experiments.history.secret_values import Secrets
+from cluster._experiments.report.state_views import StateViews
 from cluster._kubernetes.topology import PORTS
 from cluster._world.faults import Rule
 from cluster._world.journal import Record
@@ -68,7 +70,10 @@ class _Replay:
             part.clients = {split(host)[1]: split(machine)[1] for host, machine in own}
         self._programs = run.meta.programs
         self.picture.clients = run.meta.machines
-        cluster = {"name": run.meta.scenario, "engine": run.meta.engine}
+        cluster: dict[str, object] = {"name": run.meta.scenario, "engine": run.meta.engine}
+        if {"store", "apiserver"} & {host.rpartition("-")[0] for host in run.meta.machines} == {"store"}:
+            cluster["storeAlone"] = True
+        self.picture.states = StateViews(Secrets() if run.secrets is None else run.secrets, run.meta.added)
         self.picture.describe(cluster, run.meta.added, only_added=has_only_added_hosts(run.meta))
         kinds = {*PORTS, *run.meta.added}
         self._hosts = {h: m for h, m in run.meta.machines.items() if split(h)[1].rpartition("-")[0] in kinds}

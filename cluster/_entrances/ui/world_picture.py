@@ -2,6 +2,11 @@
 
 in/MEMBER/KEY    each key of the member's own picture, under the member's names
 federation       the clusters with what the hub believes of each, the links between them, the workloads, and a headline
+
+Every picture of this kind also has:
+
+state/HOST       the view of what the host shows (state_views.py)
+before/MEMBER    the role and the term that a member of the store had before their latest change, and its `latest` role
 """
 
 from __future__ import annotations
@@ -10,6 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, replace
 from functools import partial
 from itertools import permutations
+from operator import itemgetter
 from typing import Any
 
 from cluster._base.addresses import BALANCER
@@ -18,14 +24,17 @@ from cluster._entrances.ui import network
 from cluster._entrances.ui.network import CUT, Fault
 from cluster._entrances.ui.objects import Object
 from cluster._entrances.ui.picture import Picture
+from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.report.beliefs import JOURNAL_EVENTS, Beliefs, Spread, readiness_word
 from cluster._experiments.report.map_data import TIMER_EVENTS
+from cluster._experiments.report.state_views import StateViews
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._world.decisions.values import DECISION
 from cluster._world.faults import Link
 from cluster._world.journal import DELIVER, DROP, Record
 from cluster._world.member_world import renamed
+from cluster._world.shown_states import EVENTS
 
 _MOST_HOSTS = 60
 """The state of a link between clusters is taken from this many hosts of each."""
@@ -46,6 +55,7 @@ class WorldPicture(Picture):
         self._links: dict[str, str] = {}
         self._rates: dict[str, list[int]] = {}
         self._crossing: dict[tuple[str, str, str], int] = {}
+        self.states = StateViews(Secrets(), ())
 
     def set_members(self, members: Iterable[str] | None) -> None:
         """Says which members there are. A single cluster has None."""
@@ -91,9 +101,23 @@ class WorldPicture(Picture):
     def remove_host(self, name: str) -> None:
         part, plain = self._part(name)
         part.remove_host(plain) if part else super().remove_host(name)
+        self.put(f"state/{name}", None)
+        self.put(f"before/{name}", None)
+
+    def member(self, now: float, name: str, **fields: Any) -> None:
+        old = dict(self._members.get(name, {}))
+        super().member(now, name, **fields)
+        new = self._members[name]
+        if new["role"] != "silent" and (old.get("role"), old.get("term")) != (new["role"], new["term"]):
+            is_news = old.get("role", "silent") != "silent" and not self.catching_up
+            was = {"time": now, "role": old["role"], "term": old["term"]} if is_news else {}
+            self.put(f"before/{name}", {**was, "latest": new["role"]})
 
     def records(self, now: float, records: Iterable[Record]) -> None:
         if not self.is_hub:
+            records = list(records)
+            for record in sorted((each for each in records if each[4] in EVENTS), key=itemgetter(0)):
+                self.states.take(record)
             return super().records(now, records)
         for record in records:
             host, event = record[2], record[4]
@@ -156,10 +180,12 @@ class WorldPicture(Picture):
 
     def lose_sight(self, now: float, healed: str) -> None:
         self.set_members(None)
-        self.beliefs = Beliefs()
+        self.beliefs, self.states = Beliefs(), StateViews(Secrets(), ())
         super().lose_sight(now, healed)
 
     def take_changes(self) -> dict[str, Any]:
+        for host, view in self.states.take_changes().items():
+            self.put(f"state/{host}", view)
         for name, part in self.parts.items():
             self.outdated |= part.outdated
             for key, value in part.take_changes().items():

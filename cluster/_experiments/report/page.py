@@ -22,7 +22,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of
 from cluster._experiments.checkers.registry import grounds_of
-from cluster._experiments.history.host_states import is_unfinished
+from cluster._experiments.history.host_states import broken_rules, is_unfinished
 from cluster._experiments.history.own_hosts import added_hosts_in, ended_tasks, has_only_added_hosts
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import (
@@ -46,6 +46,7 @@ from cluster._experiments.report.excerpt import excerpt_of, without_routine
 from cluster._experiments.report.explanation import Section, explain, violation_times
 from cluster._experiments.report.explanation.scope import asks_application
 from cluster._experiments.report.overview import overview_of
+from cluster._experiments.report.state_frames import state_frames
 from cluster._experiments.report.verdict import could_not_start, exposure, outcome_word, reason, runtime_text
 
 __all__ = ["Limits", "render_report"]
@@ -106,6 +107,7 @@ def report_in_pieces(
     header, tables = page_data.build_page_data(shown, excerpt.drawn, timelines, bands, plots, body_of)
     del shown  # the parts of a long run's page are large, so each gives its memory to the next
     drawn = _counterexample_drawings(run, verdict, limits)
+    header["states"] = state_frames(run)
     header["opens"] = _opening_time(run, explanation, bands) if around is None else around
     if excerpt.periods:
         edges = [0.0, *chain.from_iterable(excerpt.periods), run.meta.seconds]
@@ -229,6 +231,8 @@ def _troubles(run: Run, verdict: Verdict, explanation: Sequence[Section]) -> lis
 
 def _opening_time(run: Run, explanation: Sequence[Section], bands: Sequence[faults.Band]) -> float:
     """Returns the time that the map shows first. At 0 s no machine has booted yet."""
+    if rules := broken_rules(run):
+        return rules[0].time
     if explanation:
         return (explanation[0].since + explanation[0].until) / 2
     if bands:

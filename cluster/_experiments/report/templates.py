@@ -25,7 +25,9 @@ SCRIPTS = (
     "overview.js",
     "operations.js",
     "charts.js",
-    "log_cells.js",
+    "state_model.js",
+    "state_drawing.js",
+    "shown_states.js",
     "raft.js",
     "requests.js",
     "spacetime.js",
@@ -70,7 +72,7 @@ def script(*names: str) -> Markup:
 
 @cache
 def style() -> Markup:
-    own = ("theme.css", "page.css", "map.css", "log_cells.css", "chain.css")
+    own = ("theme.css", "page.css", "map.css", "states.css", "chain.css")
     return Markup("\n".join((plotter()[1], *map(asset, own))))
 
 

@@ -1,10 +1,11 @@
 // The first view: the map, the store, the Services, what each side of a cut can do, the faults in force, and the events.
 
 import { Gym } from "./gym.js";
-import { act, all, mayChange, model, now, onlyAdded, shown, showsFederation, span, travel, whole } from "./model.js";
+import { act, all, hasApi, mayChange, model, now, onlyAdded, shown, showsFederation, span, travel, whole } from "./model.js";
 import { Card, Filter, Memo, Strike, Table, choose, clock, empty, html, matches, name, sign } from "./parts.js";
 import { Services } from "./services.js";
 import { LastCut, Sides, listed } from "./sides.js";
+import { StateTables, hasTables, shownHosts } from "./states.js";
 import { Census, LiveMap } from "./topology.js";
 import { FollowedChain } from "./why.js";
 
@@ -13,9 +14,9 @@ const MOST_EVENTS = 60;
 // A member that stopped before the page opened has reported no figures, and those of a silent one may be old.
 const unheard = (role, term) => role === "silent" || (!term && (role === "down" || role === "paused"));
 
-export function RaftLogs() {
-  const draw = (element) => element && LogCells.draw(element, [all("member/").map(([name, member]) => ({ ...member, name }))]);
-  return html`<div class="log-cells" tabindex="0" role="group" aria-label="Logs of the members" ref=${draw} />`;
+function States() {
+  const hosts = shownHosts().filter(({ member }) => !member || !hasApi());
+  return hasTables(hosts) && html`<${Card} id="states" title="Logs and tables of the hosts"><${StateTables} hosts=${hosts} /><//>`;
 }
 
 function Store() {
@@ -33,7 +34,7 @@ function Store() {
         <td>${movable && role === "follower" && html`<${Strike} class="quiet" entry=${{ moveLeader: id }} aria-label="Move here: ${id}">Move here<//>`}</td>
       </tr>`)}
     <//>
-    <${RaftLogs} />
+    ${hasApi() && html`<${StateTables} hosts=${shownHosts().filter(({ member }) => member)} />`}
   <//>`;
 }
 
@@ -92,8 +93,8 @@ export function Events() {
 export const Cluster = ({ Prompt }) => html`<div class="columns overview">
   <div class="stack">
     <${Card} id="network" title="Machines and links"
-      tools=${html`<span class="muted">Numbers: messages a second.${onlyAdded() ? "" : " ★: elected."}${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
-    ${!onlyAdded() && html`<${Store} /><${LastCut} />`}
+      tools=${html`<span class="muted">Numbers: messages a second.${hasApi() ? " ★: elected." : ""}${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
+    <${States} />${!onlyAdded() && html`<${Store} /><${LastCut} />`}
   </div>
-  <div class="stack"><${FollowedChain} />${Prompt && html`<${Prompt} />`}${!onlyAdded() && html`<${Gym} />${!Prompt && html`<${Services} />`}<${Sides} />`}<${Faults} /><${Labs} /><${Events} /></div>
+  <div class="stack"><${FollowedChain} />${Prompt && html`<${Prompt} />`}${hasApi() && html`<${Gym} />${!Prompt && html`<${Services} />`}`}${!onlyAdded() && html`<${Sides} />`}<${Faults} /><${Labs} /><${Events} /></div>
 </div>`;

@@ -36,8 +36,8 @@ export function TimeControls() {
     ${time.stopped ? button("run", "Run", () => control("run")) : button("stop", "Stop", () => control("stop"))}
     <label>Speed <select id="time-speed" disabled=${disabled} value=${time.speed} onChange=${(event) => control("run", event.target.value)}>
       ${speeds.map((speed) => html`<option value=${speed}>${speed === "max" ? "as fast as it goes" : `${speed} ×`}</option>`)}</select></label>
-    ${button("message", "Next message", () => control("step", "message"))}
-    ${button("decision", "Next decision", () => control("step", "decision"))}
+    ${button("message", html`<span class="needless">Next </span>message`, () => control("step", "message"))}
+    ${button("decision", html`<span class="needless">Next </span>decision`, () => control("step", "decision"))}
     ${button("second", "+1 s", () => control("step", "1s"))}
     <form onSubmit=${runUntil}><input id="time-until" name="condition" required disabled=${disabled} aria-label="Run until this condition holds"
       placeholder="Until: node worker-1 is NotReady" /></form>

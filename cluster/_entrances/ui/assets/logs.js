@@ -1,6 +1,6 @@
 // The last lines of the log of a process or a pod. They are always of the present.
 
-import { all, model, onlyAdded, partOf, update } from "./model.js";
+import { all, hasApi, model, partOf, update } from "./model.js";
 import { Asked, Card, Command, Text, empty, html } from "./parts.js";
 
 export function Logs() {
@@ -9,7 +9,7 @@ export function Logs() {
   const { id = hosts[0], name = "" } = model.log;
   const tools = html`<select id="source" aria-label="Process or pod" value=${id} onChange=${(event) => update({ log: { id: event.target.value } })}>
     <optgroup label="Processes">${hosts.map((host) => html`<option key=${host} value=${host}>${host}</option>`)}</optgroup>
-    ${!onlyAdded(live) && html`<optgroup label="Pods">${all("object/Pod/", live).map(([pod]) => html`<option key=${pod} value="Pod/${pod}">${pod}</option>`)}</optgroup>`}
+    ${hasApi(live) && html`<optgroup label="Pods">${all("object/Pod/", live).map(([pod]) => html`<option key=${pod} value="Pod/${pod}">${pod}</option>`)}</optgroup>`}
   </select>`;
   const show = ({ text, command }) => html`<${Text} id="log" label="Log" fromEnd text=${text || "It has written nothing yet."} /><${Command} text=${command} />`;
   return html`<${Card} title="Log" tools=${tools}>

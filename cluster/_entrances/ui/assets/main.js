@@ -6,7 +6,7 @@ import { TimeControls } from "./cluster_time.js";
 import { Dialog } from "./dialog.js";
 import { Chooser, Federation } from "./federation.js";
 import { Logs } from "./logs.js";
-import { act, all, begin, mayChange, mayStrike, model, now, onlyAdded, shown, shownRun, showsFederation, travel, update, whole } from "./model.js";
+import { act, all, begin, hasApi, mayChange, mayStrike, model, now, onlyAdded, shown, shownRun, showsFederation, travel, update, whole } from "./model.js";
 import { Overview } from "./overview.js";
 import { Command, Lasting, Strike, clock, html, name, sign } from "./parts.js";
 import { Projector } from "./projector.js";
@@ -28,13 +28,10 @@ const VIEWS = {
 };
 const OF_A_MOMENT = ["cluster", "workloads", "tables"];
 
-const hasView = (view) => view !== "workloads" || !onlyAdded();
+const hasView = (view) => view !== "workloads" || hasApi();
 const currentView = () => (hasView(model.view) ? model.view : "cluster");
 
 const summary = () => (showsFederation() ? whole().federation : shown()).headline;
-
-// On a phone the views are in one row that scrolls.
-const reveal = (button) => button && requestAnimationFrame(() => button.scrollIntoView({ block: "nearest", inline: "center" }));
 
 function Header() {
   const { page, draft } = model.live;
@@ -43,7 +40,7 @@ function Header() {
   return html`<header>
     <h1><img src="assets/icon.svg" alt="" width="26" height="26" /><span class="product">Capstan</span><span class="muted">${name(page?.cluster)}</span></h1>
     <nav aria-label="Views">${Object.entries(VIEWS).filter(([view]) => hasView(view)).map(([view, [title]]) => html`
-      <button id="view-${view}" ref=${view === currentView() ? reveal : null} aria-current=${view === currentView() ? "page" : null} onClick=${() => update({ view })}>
+      <button id="view-${view}" aria-current=${view === currentView() ? "page" : null} onClick=${() => update({ view })}>
         ${title}${view === "draft" && clicks > 0 && html` <span class="tag">${clicks}</span>`}</button>`)}</nav>
     ${Static && html`<${Static.Share} />`}
     ${page?.readOnly ? html`<span class="tag">read-only</span>` : html`

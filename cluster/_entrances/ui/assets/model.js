@@ -70,6 +70,7 @@ export const whole = () => model.past?.state || model.live;
 export const shown = (inside = model.inside) => partOf(whole(), inside);
 export const isMember = (inside = model.inside) => shown(inside) !== whole();
 export const onlyAdded = (state = shown()) => Boolean(state.cluster?.onlyAdded); // it has no store and no Kubernetes
+export const hasApi = (state = shown()) => !onlyAdded(state) && !state.cluster?.storeAlone;
 export const showsFederation = () => Boolean(whole().federation) && model.inside !== "hub" && !isMember();
 const member = (inside = model.chosen?.inside ?? model.inside) => (isMember(inside) ? inside : "");
 export const span = () => model.past?.span || model.live.span || { since: 0, until: 0, marks: [] };

@@ -1,15 +1,13 @@
-// The view for a room: the map, Raft's logs, what each side can do, and one sentence, in large type and without scrolling.
+// The view for a room: the map, the hosts' logs, what each side can do, and one sentence, in large type and without scrolling.
 
 import { Component } from "./preact.min.js";
-import { RaftLogs } from "./cluster.js";
 import { SPEEDS, control } from "./cluster_time.js";
-import { act, all, mayChange, model, now, shown, strike, toPresent, update } from "./model.js";
+import { act, all, hasApi, mayChange, model, now, shown, strike, toPresent, update } from "./model.js";
 import { clock, html, sign } from "./parts.js";
 import { LargeSides } from "./sides.js";
 import { jump, playOrPause } from "./slider.js";
+import { StateTables, hasTables, shownHosts } from "./states.js";
 import { LiveMap } from "./topology.js";
-
-const AROUND_THE_MAP = 128; // pixels: the sentence and the controls
 
 // The latest fault or heal, or else a decision that has come after it.
 function justHappened() {
@@ -75,10 +73,12 @@ export class Projector extends Component {
     const { time, text } = this.props.question ? { time: -1, text: this.props.question } : justHappened();
     const error = model.notice?.tone === "fail" ? model.notice.text : problem;
     const speed = model.live.time && (model.live.time.stopped ? "stopped" : model.live.time.speed === "max" ? "fastest" : `${model.live.time.speed} ×`);
-    return html`<main class="projector">
+    const hosts = shownHosts();
+    const isWide = !hasApi() && hasTables(hosts);
+    return html`<main class="projector ${isWide ? "wide-aside" : ""}">
       <p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${ago(now() - time)}:</span> `}<bdi>${capital(text)}</bdi>`}</p>
-      <${LiveMap} room=${innerHeight - AROUND_THE_MAP} />
-      <aside>${all("member/").length > 0 && html`<section><b>Raft's logs: the term of each entry</b><${RaftLogs} /></section>`}
+      <div class="stage"><${LiveMap} fills /></div>
+      <aside><${StateTables} hosts=${hosts} />
         <${LargeSides} /></aside>
       <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap">${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
         ${keys().map(([key, name, does, press]) => html`<button key=${key} onClick=${press}><kbd>${name}</kbd> ${does}</button>`)}</div>

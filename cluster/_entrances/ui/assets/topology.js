@@ -3,6 +3,7 @@
 import { Component } from "./preact.min.js";
 import { all, byName, model, now, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
+import { shownHosts } from "./states.js";
 import { actingHost } from "./why.js";
 
 const MOST_LINKS = 100;
@@ -12,6 +13,7 @@ const FEW_OWN = 6; // of more machines of the user's hosts, a link that carries 
 const WORST_FIRST = ["cut", "partly cut", "lossy", "slow", "faulty"];
 const SHADES = 6;
 const AROUND_THE_MAP = 296; // pixels: header, a headline of two lines, the card's head, a notice and the slider
+const PHONE = matchMedia("(max-width: 700px)");
 const CALM = matchMedia("(prefers-reduced-motion: reduce)");
 
 // Without the balancer, which no timeline can name. If it stops, that is among the faults.
@@ -25,7 +27,7 @@ export function machines(state = shown()) {
     const member = state[`member/${name}`];
     machine.processes[member ? "unshift" : "push"]({ name, state: host.state, program: host.program, added: host.added, leads: holders.includes(name) });
     if (host.added) Object.assign(machine, { added: true, own: name === host.machine });
-    if (member) Object.assign(machine, { role: member.role, term: member.term });
+    if (member) Object.assign(machine, { role: member.role });
   }
   for (const machine of found.values()) {
     const node = state[`object/Node//${machine.name}`];
@@ -88,9 +90,12 @@ function furnish(drawn, state = shown()) {
   return MapModel.furnish(drawn, { time: now(), nodes, pods, timers, cut, concealed: state.cluster?.gym });
 }
 
+// With `fills`, it fits itself into the height of its parent. `tray` is that of ClusterMap.
 export class LiveMap extends Component {
   componentDidMount() {
     this.map = new ClusterMap(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
+    this.observer = new ResizeObserver(() => requestAnimationFrame(() => this.base && this.componentDidUpdate()));
+    if (this.props.fills) this.observer.observe(this.base.parentElement);
     this.componentDidUpdate();
   }
 
@@ -98,7 +103,8 @@ export class LiveMap extends Component {
     const known = machines();
     const zones = [...new Set(known.map((one) => one.zone).filter(Boolean))].sort(byName);
     const acting = shown()[`host/${actingHost()}`]?.machine;
-    const drawn = some(known).map((one) => ({ ...one, acts: one.name === acting, shade: zones.indexOf(one.zone) % SHADES }));
+    const states = MapModel.group(shownHosts(), (host) => host.machine);
+    const drawn = some(known).map((one) => ({ ...one, states: states.get(one.name), acts: one.name === acting, shade: zones.indexOf(one.zone) % SHADES }));
     const own = new Set(drawn.filter((one) => one.own).map((one) => one.name));
     const needed = ({ a, b, rate, lost, forth, back }) => {
       if (own.has(a) && own.has(b)) return own.size <= MapLayout.MOST_IN_OVAL || rate || lost;
@@ -106,20 +112,23 @@ export class LiveMap extends Component {
       return drawn.length - own.size <= FEW_MACHINES || rate || forth || back || b.startsWith("master");
     };
     // Single messages need the room of the numbers.
-    const counts = !shown().flights && !this.props.room;
+    const counts = !shown().flights && !this.props.fills;
     const links = linksOf(drawn).filter(needed).map(labelled).map((one) => (counts || one.forth || one.back ? one : { ...one, label: "" }));
     const notes = furnish(drawn);
     if (model.live.time !== this.time) [this.time, this.timeCameAt] = [model.live.time, performance.now()];
     for (const one of links) one.plain = own.size > FEW_OWN && own.has(one.a) && !one.label;
     drawn.sort((one, other) => byName(one.zone || "", other.zone || "")); // the nodes of a zone stand together
     links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
-    this.map.room = this.props.room ?? innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0);
+    this.map.tray = this.props.tray;
+    this.map.strict = Boolean(this.props.fills) && !PHONE.matches;
+    this.map.room = this.map.strict ? this.base.parentElement.clientHeight : innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0);
     this.map.show(drawn, links, this.dots(links), notes);
     this.move();
   }
 
   componentWillUnmount() {
     clearTimeout(this.timer);
+    this.observer.disconnect();
     this.map.close();
   }
 

@@ -1,13 +1,14 @@
 // Machines as cards, with their links and messages on a canvas behind them. The report and the live page both use it.
 //
-// machine: {name, title, note, tone, role, term, acts, off, zone, shade, lines: [text], processes: [{name, state, leads}],
-//           added, own}, and what map_model.js adds
+// machine: {name, title, note, tone, role, acts, off, zone, shade, lines: [text], processes: [{name, state, leads}],
+//           added, own, states: [host of state_model.js]}, and what map_model.js adds
 //           added: it runs one of the user's hosts; own: it is that host's own machine, and has its name
 // link:    {a, b, forth, back, rate, label, title, towards, plain}    forth, back: "" or a fault's effect; plain: it has no button
 // dot:     {from, to, share, colour, kind, lost}
 
 class ClusterMap {
   static MOST_LABELS = 12;
+  static SMALLEST_TEXT = 10; // pixels
 
   // `choose`: called with {machine} or {a, b} on a click; without it nothing is a button.
   constructor(canvas, choose, { linkButtons = Boolean(choose) } = {}) {
@@ -22,6 +23,10 @@ class ClusterMap {
     this.dots = [];
     this.colours = {};
     this.room = Infinity; // pixels of height that it should not exceed
+    this.strict = false; // whether its text gets smaller if nothing else makes it fit
+    this.tray = null; // {height(machine), draw(element, machine)}: a row of so many em below a card, which may hold buttons
+    this.needs = new Map();
+    this.trays = new Map();
     this.observer = new ResizeObserver(([entry]) => requestAnimationFrame(() => {
       this.width = Math.floor(entry.contentRect.width);
       this.show(this.machines, this.links, this.dots, this.notes);
@@ -66,10 +71,14 @@ class ClusterMap {
       place.forEach((pixels, n) => node.style.setProperty(["left", "top", "width", "height"][n], `${pixels}px`));
       fill(node, value);
     };
-    const { places, sizes } = this.layout;
+    const redrawn = [];
     for (const machine of machines) {
-      const { name } = machine;
-      put(name, [...places.get(name), ...sizes.get(name)], machine, { machine: name }, (card) => MapCards.machine(card, machine));
+      const [[x, y], [width, height]] = [this.layout.places, this.layout.sizes].map((each) => each.get(machine.name));
+      const below = Math.round(this.trayHeight(machine) * this.unit);
+      put(machine.name, [x, y - below / 2, width, height - below], [machine, this.layout.podRows], { machine: machine.name }, (card) => {
+        MapCards.machine(card, machine, this.layout.podRows);
+        redrawn.push([card, machine]);
+      });
     }
     for (const [n, place] of this.linkButtons ? this.layout.placeHandles(links).entries() : []) {
       const { a, b } = links[n];
@@ -79,19 +88,62 @@ class ClusterMap {
       this.nodes.get(key).remove();
       this.nodes.delete(key);
     }
+    if (this.grow(redrawn)) return this.show(machines, links, dots, notes);
+    this.showTrays();
     this.paint(dots);
+  }
+
+  // Returns whether the content of a card needs more height. Cards never shrink again, so that the map stays calm.
+  grow(cards) {
+    const cramped = cards.filter(([card]) => card.scrollHeight > card.clientHeight && card.clientHeight > 0);
+    const before = JSON.stringify([...this.needs]);
+    for (const [card, machine] of cramped) {
+      const kind = MapLayout.kindOf(machine);
+      const height = (card.scrollHeight + card.offsetHeight - card.clientHeight + 1) / this.unit;
+      this.needs.set(kind, Math.max(this.needs.get(kind) ?? 0, height));
+    }
+    return before !== JSON.stringify([...this.needs]);
+  }
+
+  trayHeight(machine) {
+    return this.tray?.height(machine) ?? 0;
+  }
+
+  showTrays() {
+    const machines = this.machines.filter((machine) => this.trayHeight(machine) > 0);
+    for (const [name, element] of this.trays) {
+      if (machines.some((machine) => machine.name === name)) continue;
+      element.remove();
+      this.trays.delete(name);
+    }
+    for (const machine of machines) {
+      const { name } = machine;
+      if (!this.trays.has(name)) this.trays.set(name, this.frame.insertBefore(MapCards.add(this.frame, "div", "map-tray"), this.nodes.get(name).nextSibling));
+      const [[x, y], [width, height], own] = [this.layout.places.get(name), this.layout.sizes.get(name), Math.round(this.trayHeight(machine) * this.unit)];
+      Object.assign(this.trays.get(name).style, { left: `${x - width / 2}px`, top: `${y + height / 2 - own}px`, width: `${width}px`, height: `${own}px` });
+      this.tray.draw(this.trays.get(name), machine);
+    }
   }
 
   arrange() {
     const { width, machines } = this;
     const hasNodes = machines.some((machine) => machine.node);
-    const key = `${width} ${this.room} ${machines.map((machine) => machine.name + !machine.role + !machine.added + !machine.node)}`;
+    const shape = `${width} ${this.strict} ${machines.map((machine) => [machine.name, MapLayout.kindOf(machine), !machine.added, this.trayHeight(machine)])}`;
+    if (shape !== this.shape) this.needs.clear();
+    const key = `${shape} ${this.room} ${[...this.needs]}`;
     if (key === this.arranged) return;
-    this.arranged = key;
+    [this.arranged, this.shape] = [key, shape];
+    for (const node of this.nodes.values()) node.drawn = "";
+    this.frame.style.fontSize = "";
     this.unit = parseFloat(getComputedStyle(this.frame).fontSize);
-    const legend = hasNodes ? 1.7 * this.unit : 0;
-    this.layout = new MapLayout(machines, width, this.room - legend, this.unit);
-    this.height = Math.round(this.layout.height + legend);
+    const { strict, needs } = this;
+    for (;; this.unit -= 1) {
+      const legend = hasNodes ? 1.7 * this.unit : 0;
+      this.layout = MapLayout.fitting(machines, { width, room: this.room - legend, unit: this.unit, needs, strict, tray: (machine) => this.trayHeight(machine) });
+      this.height = Math.floor(this.layout.height + legend);
+      if (!strict || this.height <= this.room || this.unit <= ClusterMap.SMALLEST_TEXT) break;
+    }
+    this.frame.style.fontSize = `${this.unit}px`;
     const ratio = Math.min(window.devicePixelRatio || 1, 2);
     Object.assign(this.canvas, { width: width * ratio, height: this.height * ratio });
     this.canvas.getContext("2d").setTransform(ratio, 0, 0, ratio, 0, 0);

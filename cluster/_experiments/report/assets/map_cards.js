@@ -1,7 +1,7 @@
 // The content of the map's cards and of its legend, from what map_model.js has found. Everything is put in as text.
 
 const MapCards = {
-  ROWS: 5, // of pods and timers on a node's card
+  MOST_STATES: 3, // of the hosts on one machine
   MOST_SHAPES: 24,
   MOST_IN_LEGEND: 8,
   SHORT: { apiserver: "api", "controller-manager": "ctrl", scheduler: "sched", "federation-manager": "federation", "federation-agent": "agent" },
@@ -16,22 +16,38 @@ const MapCards = {
     return parent.appendChild(Object.assign(document.createElement(tag), { className, textContent }));
   },
 
-  machine(card, machine) {
+  // The name of a machine that has only one host is of no interest. That of the host is the one in the sentences.
+  soleHost({ own, name, processes, role }) {
+    return own ? name : role && processes.length === 1 ? processes[0].name : "";
+  },
+
+  // `rows` is the number of lines for pods and timers on a node's card.
+  machine(card, machine, rows) {
+    const { states = [], timers = [] } = machine;
+    const sole = this.soleHost(machine);
     card.className = `map-machine side-${machine.tone || "none"} is-${machine.role || "plain"}`;
     card.classList.toggle("acts", Boolean(machine.acts));
     card.classList.toggle("own", Boolean(machine.own));
+    card.classList.toggle("bare", Boolean(machine.own) && !states.length);
+    card.title = states.map((host) => StateDrawing.describe(host)).join("\n\n");
     card.replaceChildren();
     const head = this.add(card, "span", "map-head");
-    this.add(head, "b", "", machine.title || machine.name);
+    this.add(head, "b", "", sole || machine.title || machine.name);
+    const note = (sole && states[0]?.halted) || machine.note;
     if (machine.node) this.belief(head, machine.node);
-    else if (machine.note) this.add(head, "span", "map-note", machine.note);
-    if (machine.own) return; // its one process has the same name, and its state is in the note
-    const timers = machine.timers || [];
-    if (machine.role) this.role(this.add(card, "span", "map-line"), machine, timers.find(({ tally }) => tally)?.tally);
+    else if (note) this.add(head, "span", "map-note", note);
+    for (const host of states.slice(0, this.MOST_STATES)) {
+      const line = this.add(card, "span");
+      if (!sole) this.add(line, "span", "map-host", host.name.replace(/^.*\./, ""));
+      StateDrawing.values(line, host);
+    }
+    if (states.length > this.MOST_STATES) this.add(card, "span", "", `and ${states.length - this.MOST_STATES} more hosts`);
     for (const line of machine.lines || []) this.add(card, "span", "", line);
-    this.processes(this.add(card, "span", "map-processes"), machine);
-    for (const timer of timers.slice(0, 2)) this.timer(card, timer);
-    if (machine.node) this.pods(this.add(card, "span", "map-pods"), machine, this.ROWS - Math.min(2, timers.length) - (machine.role ? 2 : machine.node.why ? 1 : 0));
+    if (!sole) this.processes(this.add(card, "span", "map-processes"), machine);
+    const tally = timers.find((timer) => timer.tally)?.tally;
+    if (tally) this.votes(this.add(card, "span", "map-line"), tally);
+    for (const timer of timers.slice(0, tally ? 1 : 2)) this.timer(card, timer);
+    if (machine.node) this.pods(this.add(card, "span", "map-pods"), machine, Math.max(1, rows - Math.min(2, timers.length) - (machine.role ? 2 : machine.node.why ? 1 : 0)));
   },
 
   belief(head, { belief, isReady, truth, differs }) {
@@ -40,14 +56,9 @@ const MapCards = {
     if (truth && !differs) this.add(note, "span", "map-truth", truth.replace("kubelet ", ""));
   },
 
-  role(line, { role, term }, tally) {
-    const sign = this.add(line, "span", "map-role", `${role === "leader" ? "★ " : ""}${role}`);
-    if (term) this.add(sign, "span", "map-term", `, term ${term}`);
-    if (!tally) return;
-    const { granted, refused, voters } = tally;
-    const text = "✓".repeat(granted) + "✕".repeat(refused) + "?".repeat(Math.max(0, voters - granted - refused));
-    this.add(line, "span", "map-votes", text);
-    this.add(line.previousSibling, "span", "map-tally", `votes: ${granted}, needs ${Math.floor(voters / 2) + 1}`);
+  votes(line, { granted, refused, voters }) {
+    this.add(line, "span", "map-tally", `votes: ${granted}, needs ${Math.floor(voters / 2) + 1}`);
+    this.add(line, "span", "map-votes", "✓".repeat(granted) + "✕".repeat(refused) + "?".repeat(Math.max(0, voters - granted - refused)));
   },
 
   processes(line, { processes, zone, shade, node, role }) {

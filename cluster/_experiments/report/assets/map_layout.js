@@ -5,25 +5,71 @@
 
 class MapLayout {
   static MOST_IN_OVAL = 16;
+  static POD_ROWS = [5, 4, 3, 2];
 
-  // `room` is the height in pixels that a ring should not exceed.
-  constructor(machines, width, room, unit) {
-    Object.assign(this, { width, narrow: width < 53 * unit, places: new Map(), sizes: new Map() });
+  // Returns the most generous layout that is no higher than `room`, or else the lowest. Only a `strict` one gives up rows of pods.
+  static fitting(machines, options) {
+    const tried = [];
+    for (const podRows of MapLayout.POD_ROWS.slice(0, options.strict ? undefined : 1)) {
+      for (const hasRows of [false, true]) {
+        tried.push(new MapLayout(machines, { ...options, podRows, hasRows }));
+        if (tried.at(-1).height <= options.room) return tried.at(-1);
+      }
+    }
+    return options.strict ? tried.reduce((one, other) => (other.height < one.height ? other : one)) : tried[0];
+  }
+
+  // Cards of one kind have one size.
+  static kindOf(machine) {
+    if (machine.own) return machine.states?.length ? "own" : "bare";
+    return MapCards.soleHost(machine) ? "member" : machine.node ? `node${machine.role ? " of master" : ""}` : machine.role ? "master" : "other";
+  }
+
+  // `room` is the height in pixels that it should not exceed. `needs` has the height in em that each kind's content has had.
+  // `tray` is the height in em of what hangs below a machine's card. A size includes it.
+  constructor(machines, { width, room, unit, needs, tray, podRows, hasRows }) {
+    const isAlone = machines.every((machine) => MapCards.soleHost(machine));
+    Object.assign(this, { width, podRows, narrow: width < (isAlone ? 34 : 50) * unit, places: new Map(), sizes: new Map() });
     const own = machines.filter((machine) => machine.own);
     const others = machines.filter((machine) => !machine.own);
-    const longest = Math.max(0, ...own.map(({ name }) => name.length));
-    const ownSize = [Math.min(Math.max(6.4, 1.9 + 0.71 * longest) * unit, Math.floor(width / 2) - 12), 3.9 * unit];
-    const [plain, node] = (this.narrow ? [[9, 11.5], [9, 13.5]] : [[17, 8.9], [17.5, 11.2]]).map((size) => size.map((ems) => Math.round(ems * unit)));
-    const small = [plain[0], Math.round((this.narrow ? 7 : 5.5) * unit)];
-    for (const machine of machines) this.sizes.set(machine.name, machine.own ? ownSize : machine.node ? node : machine.role ? plain : small);
     const most = width < 520 ? 6 : 8;
-    const members = others.filter((machine) => machine.role).slice(0, most);
-    const ring = others.length > most ? members : [...members, ...others.filter((machine) => !machine.role).reverse()];
+    const members = others.filter((machine) => machine.role).slice(0, 9);
+    const inRows = others.length > most || (hasRows && members.length > 0);
+    const ring = inRows ? members : [...members, ...others.filter((machine) => !machine.role).reverse()];
+    const ems = this.sizesInEm(own, width / unit, inRows ? others.length - ring.length : 0, members.length);
+    for (const machine of machines) {
+      const kind = MapLayout.kindOf(machine);
+      this.sizes.set(machine.name, [ems[kind][0], Math.max(ems[kind][1], needs.get(kind) ?? 0) + tray(machine)].map((size) => Math.ceil(size * unit)));
+    }
     const outside = [...others.filter((machine) => !ring.includes(machine)), ...own];
     const oval = [outside.filter((machine) => machine.added), own, []].find((some) => some.length <= MapLayout.MOST_IN_OVAL);
-    this.height = ring.length ? this.placeRing(ring, members.length, Math.min(room, 44 * unit)) : 0;
-    this.placeRows(outside.filter((machine) => !oval.includes(machine)), this.height + (ring.length ? 70 : 6));
-    if (oval.length) this.placeOval(oval, this.height && this.height + 40);
+    const rows = outside.filter((machine) => !oval.includes(machine));
+    const gap = Math.round(1.6 * unit);
+    this.height = 0;
+    this.placeRows(rows, gap);
+    if (oval.length) this.placeOval(oval, this.height + gap, 0);
+    const below = this.height;
+    this.height = ring.length ? this.placeRing(ring, members.length, Math.floor(Math.min(room - below, (below ? 28 : 44) * unit))) : 0;
+    this.placeRows(rows, this.height + (ring.length ? gap : 6));
+    const top = this.height && this.height + gap;
+    if (oval.length) this.placeOval(oval, top, room - top - 1);
+  }
+
+  // Returns the width and the least height of each kind of card. `inRows` cards stand in rows.
+  sizesInEm(own, width, inRows, members) {
+    const longest = Math.max(0, ...own.map(({ name }) => name.length));
+    const half = width / 2 - 1;
+    const bare = [Math.min(Math.max(6.4, 1.9 + 0.71 * longest), half), 3.9];
+    const showing = [Math.min(Math.max(bare[0], own.length > 6 ? 11.5 : 14), half), 3.9];
+    if (this.narrow) {
+      const node = [9, 6 + 1.5 * this.podRows];
+      return { bare, own: showing, member: [Math.min(13, half), 6.5], master: [9, 9.5], node, "node of master": node, other: [9, 7] };
+    }
+    // Rows of equal length, in which a card is at least 14 em wide.
+    const columns = Math.ceil(inRows / Math.ceil(inRows / Math.floor(width / 14.3)));
+    const node = [inRows ? Math.min(17.5, width / columns - 0.5) : 17.5, 4.1 + 1.42 * this.podRows];
+    const master = [inRows && members < 5 ? 18.6 : Math.min(17.5, width / 3 - 0.6), 8.2];
+    return { bare, own: showing, member: [14.6, 6.9], master, node, "node of master": [17.5, node[1]], other: [Math.min(17, node[0]), 5.5] };
   }
 
   largest(machines) {
@@ -49,8 +95,12 @@ class MapLayout {
     const touch = (places) => places.some((one, n) => places.slice(0, n).some((other, m) => (
       [0, 1].every((axis) => Math.abs(one[axis] - other[axis]) < (sizes[n][axis] + sizes[m][axis]) / 2 + [4, 30][axis]))));
     const tallest = this.largest(ring)[1];
-    let height = ring.length < 3 ? tallest + 16 : ring.length < 4 ? 2.6 * tallest : wanted;
-    const fitting = () => [...bent, square].find((shares) => !touch(placed(shares, height)));
+    // Two rows are the lowest way to keep the links of five or six cards apart.
+    const upper = Math.ceil(ring.length / 2);
+    const twoRows = [ring.map((_, n) => (n < upper ? n / (upper - 1) : 1 - (n - upper + (ring.length % 2) / 2) / (upper - 1))), ring.map((_, n) => (n < upper ? 0 : 1))];
+    let height = Math.max(tallest + 16, ring.length < 3 ? 0 : ring.length < 4 ? Math.min(wanted, 3.4 * tallest) : wanted);
+    const shapes = [...bent, square, ...(ring.length > 3 && !this.narrow ? [twoRows] : [])];
+    const fitting = () => shapes.find((shares) => !touch(placed(shares, height)));
     while (!fitting() && height < 8 * tallest) height += 8;
     placed(fitting() || bent[0], height).forEach((place, n) => this.places.set(ring[n].name, place));
     return Math.round(height);
@@ -59,24 +109,24 @@ class MapLayout {
   placeRows(machines, top) {
     if (!machines.length) return;
     const [w, h] = this.largest(machines);
-    const columns = Math.max(1, Math.min(machines.length, Math.floor(this.width / (w + 4))));
+    const columns = Math.ceil(machines.length / Math.ceil(machines.length / Math.max(1, Math.floor(this.width / (w + 4)))));
     machines.forEach(({ name }, n) => this.places.set(name, [Math.round((((n % columns) + 0.5) * this.width) / columns), top + h / 2 + Math.floor(n / columns) * (h + 10)]));
-    this.height = Math.round(top + Math.ceil(machines.length / columns) * (h + 10));
+    this.height = Math.round(top + Math.ceil(machines.length / columns) * (h + 10) - 6);
   }
 
-  // Places machines clockwise, in an oval that is tall enough to keep their cards apart.
-  placeOval(machines, top) {
+  // Places machines clockwise, in an oval that is tall enough to keep their cards apart, and else no higher than `room`.
+  placeOval(machines, top, room) {
     const count = machines.length;
     const [w, h] = this.largest(machines);
     const angles = machines.map((_, n) => (2 * Math.PI * (n - (count % 2 ? 0 : 0.5))) / count);
-    const reach = Math.min((this.width - w) / 2 - 6, 90 * count);
+    const reach = Math.min((this.width - w) / 2 - 6, Math.max(90, 0.55 * w) * count);
     const widest = Math.max(0.01, ...angles.map(Math.sin));
     const xs = angles.map(Math.sin).map((sine) => (Math.abs(sine) < 0.01 ? 0
-      : Math.sign(sine) * Math.min(reach, Math.max(w / 2 + 30, (Math.abs(sine) / widest) * reach))));
+      : Math.sign(sine) * Math.min(reach, Math.max(w / 2 + (this.narrow ? 6 : 30), (Math.abs(sine) / widest) * reach))));
     const depths = angles.map((angle) => -Math.cos(angle));
     const [low, high] = [Math.min(...depths), Math.max(...depths)];
     const ys = depths.map((depth) => (high - low < 0.01 ? 0 : (depth - low) / (high - low)));
-    let height = count < 3 ? 0 : Math.min(60 * count, 480);
+    let height = count < 3 ? 0 : Math.max(0, Math.min(Math.max(60, h) * count, 480, room - h - 12));
     for (const n of machines.keys()) {
       const next = (n + 1) % count;
       const apart = Math.abs(ys[n] - ys[next]);

@@ -99,7 +99,8 @@ const Network = {
     const added = machine.hosts.find((host) => host.added);
     const own = added?.name === machine.name;
     const note = own ? State.life(added, time).replace("up", "") : off ? "off" : known.length ? "" : "clients";
+    const states = ShownStates.at(time).filter((host) => host.machine === machine.name);
     const acts = State.machineOf.get(Chains.actor(time)) === machine.name;
-    return { name: machine.name, off: Boolean(off), acts, added: Boolean(added), own, title: plainName(machine.name, machine.hosts[0].cluster), note, tone: off ? "down" : "", role: member && (member.role || "member"), term: member?.term, processes: off && this.parts.length ? [] : processes };
+    return { name: machine.name, off: Boolean(off), acts, added: Boolean(added), own, title: plainName(machine.name, machine.hosts[0].cluster), note, tone: off ? "down" : "", role: member && (member.role || "member"), states, processes: off && this.parts.length ? [] : processes };
   },
 };

@@ -25,6 +25,8 @@ const Player = {
       else if (event.key === "p") this.step(-1);
     });
     View.followers.push(() => this.show());
+    const resized = new ResizeObserver(() => requestAnimationFrame(() => ShownStates.draw(View.cursor)));
+    for (const tables of document.querySelectorAll(".state-tables")) resized.observe(tables);
   },
 
   toggle() {
@@ -72,6 +74,7 @@ const Player = {
     }
     this.last = now;
     Network.draw();
+    ShownStates.draw(time);
     this.members(time);
     this.nodes(time);
     this.summary(time);
@@ -81,7 +84,6 @@ const Player = {
 
   members(time) {
     const members = State.members(time);
-    Raft.showLogs(members);
     $("state-members").replaceChildren(...members.map((m) => el("div", { class: `member ${m.role} ${m.life}` },
       el("div", { class: "head" }, el("strong", {}, m.name), el("span", { class: "pill" }, m.life === "paused" ? `${m.role}, paused` : m.role)),
       el("div", { class: "small" }, m.life === "down" ? "down" : !Raft.roles ? "no leader, no terms: every replica answers on its own" : `term ${m.term}, ${m.leader ? `leader: ${m.leader}` : "knows no leader"}`),

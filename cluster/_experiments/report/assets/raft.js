@@ -1,5 +1,5 @@
 // The members of the store over time: role, term, last and committed index. Below them the components that elect a
-// leader with a Lease (controller manager, scheduler), and the members' logs at the time of the cursor.
+// leader with a Lease (controller manager, scheduler).
 
 const Raft = {
   lane: 46,
@@ -22,7 +22,6 @@ const Raft = {
       return { cluster, members, elections, terms, highest, top };
     });
     if (!$("raft-canvas")) return;
-    new ResizeObserver(() => requestAnimationFrame(() => this.showLogs(State.members(View.cursor)))).observe($("raft-logs"));
     this.panel = new Panel($("raft-canvas"), {
       height: () => TOP + STRIP * Bands.rows + y + AXIS,
       left: (width) => (width < 600 ? 62 : head.federation ? 168 : 96),
@@ -32,21 +31,16 @@ const Raft = {
     });
   },
 
-  showLogs(members) {
-    if (!$("raft-logs")) return;
-    LogCells.draw($("raft-logs"), this.blocks.map(({ cluster }) => members.filter((member) => member.cluster === cluster)));
-  },
-
   // Returns two events for each time that entries of a member were replaced, so that one can step across it.
   overwrites(member) {
-    const logAt = (time) => ({ last: lastBefore(member.logs, time)[2], terms: lastBefore(member.logTerms, time)[1] });
+    const logAt = (time) => ({ length: lastBefore(member.logs, time)[2], terms: lastBefore(member.logTerms, time)[1] });
     return member.logTerms.slice(1).flatMap(([time], n) => {
       const earlier = Math.max(member.logTerms[n][0], time - 0.001);
       const [before, after] = [logAt(earlier), logAt(time)];
-      const differs = (index) => new Set([0, LogCells.termAt(before, index), LogCells.termAt(after, index)]).size === 3;
+      const differs = (index) => new Set([0, StateModel.termAt(before, index), StateModel.termAt(after, index)]).size === 3;
       const first = Math.min(...[...before.terms, ...after.terms].map(([index]) => index).filter(differs));
       if (first === Infinity) return [];
-      const entries = first === before.last ? `entry ${first}` : `entries ${first} to ${before.last}`;
+      const entries = first === before.length ? `entry ${first}` : `entries ${first} to ${before.length}`;
       return [[earlier, `${member.name} is about to lose its ${entries}`], [time, `the leader has overwritten ${entries} of ${member.name}`]];
     });
   },

@@ -15,7 +15,7 @@ const State = {
       for (const node of new Set(pod.changes.map(([, , what]) => what?.node))) append(this.podsOn, node, pod);
     }
     for (const container of head.containers) append(this.containersOn, container[2], container);
-    const events = [];
+    const events = ShownStates.events();
     for (const band of head.bands) events.push([band.since, `fault ${band.name} begins`], [band.until, `fault ${band.name} ends`]);
     for (const host of head.hosts) {
       for (const [time, term, role] of host.roles) if (role === "leader") events.push([time, `${host.name} becomes leader of term ${term}`]);
