@@ -23,6 +23,7 @@ the entry, and a restart loads the newest snapshot and the log after it.
     codec       raft's messages as bytes
     backup      a backup file, and a new cluster from it
     engines/    the interface for other engines, and those
+    _teaching/  the states that members show, and the logs with which they can begin
 
 Keys and values are bytes; nothing here knows Kubernetes.
 """

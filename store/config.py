@@ -72,6 +72,16 @@ class Config:
     gather_period: float = 0.0
     """Seconds between the ticks at which Kubernetes' Leases are renewed (cluster/_base/ticks.py). The leader gathers
     the renewals of a tick for 0.4 heartbeats, and makes one entry of them (0: it never waits)."""
+    show: bool = False
+    """Whether the member shows its role, term, vote, commit index and log, as added hosts show their states."""
+    paper: bool = False
+    """Whether Raft is as plain as in its paper (`store.raft.config.Config.paper`), on connections that never stall."""
+    commit_own_term: bool = True
+    """Whether a leader commits by counting only entries of its own term. If not, committed entries can be lost."""
+    logs: str = ""
+    """The logs with which the members of a new cluster begin (cluster/_base/initial_logs.py)."""
+    term: int = 0
+    """The term in which they begin (0: the highest in `logs`)."""
 
     def __post_init__(self) -> None:
         checks = (

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from fnmatch import fnmatchcase
 from functools import partial
 from math import inf
@@ -25,6 +26,8 @@ from cluster._world.rpc import Rpc
 from cluster._world.timer_notes import ELECTION, OVERDUE, QUORUM, Timer, TimerNotes
 from cluster._world.wire import pack, unpack
 from store import codec
+from store._teaching.initial_logs import first_state
+from store._teaching.raft_state import RaftState
 from store.config import Config
 from store.duties import DUTIES, Duties
 from store.mvcc.lessor import Lessor
@@ -49,6 +52,9 @@ from store.snapshot.format import SnapshotError
 
 __all__ = ["Config", "Member", "run"]
 
+_NEED_OWN_TERM = ("commit-own-term", "cut-only-conflicts", "apply-in-order")
+"""The duties that a member cannot keep without the rule `commit_own_term`."""
+
 
 async def run(host: Host, config: Config, subclass: type[Member] | None = None) -> None:
     """Runs until the disk fails or cannot be trusted; then raises DiskFailedError, WalError, SnapshotError or
@@ -57,8 +63,13 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     watches = WatchService(machine)
     with halt_on_disk_error(host, "refused-to-start"):
         storage, recovered = await Storage.open(host.disk, config.wal_segment_bytes)
+        # Only the first boot may take the given logs: a member that has lost its disk must not pass for the old one.
+        if config.logs and host.boot == 1 and host.name in config.members and not recovered.hard.id:
+            recovered.hard, recovered.entries = first_state(config.logs, config.term, config.members, host.name)
+            storage.append(recovered.hard, recovered.entries)
+            await storage.sync()
         member = (subclass or Member)(host, config, storage, recovered, machine, watches.publish)
-    if config.trace:
+    if config.trace and not _has_one_timer(config):
         LogPositionTrace(host, config.trace, member.node, storage.snapshots).start()
     host.note(
         "recovered",
@@ -74,7 +85,7 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     recovered.entries = []  # or else they would stay in memory after the log has dropped them
     rpc = Rpc(host, keepalive=config.keepalive)
     receive: Receiver = member.receive
-    if config.retransmit:
+    if config.retransmit and not config.paper:
         member.connections = Connections(host, config.members, config.retransmit, receive)
         receive = member.connections.receive
     for kind in codec.RAFT_KINDS:
@@ -84,6 +95,13 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     AdminService(host, config, member, member.node, storage, member.connections).register(rpc)
     with halt_on_disk_error(host, "disk-failed"):
         await member.work()
+
+
+def _has_one_timer(config: Config) -> bool:
+    """Returns whether the member's next timer is always a deadline of Raft's, so that a user can let that one end.
+
+    It then keeps no timers for its notes, and moves its timer with every heartbeat."""
+    return config.show or config.paper
 
 
 def _mark_recovery(host: Host, recovered: RecoveredState) -> None:
@@ -129,7 +147,7 @@ class Member:
         """The applied index at the last turn. Until it grows, a follower has no upkeep to do."""
         stored = Stored(recovered.hard, meta, recovered.entries, recovered.partial)
         self.node = Node(self._raft_config(), stored, host.rng, self._now())
-        self._duties = Duties(recovered.hard, meta, recovered.entries, self._on_broken_duty)
+        self._duties = Duties(recovered.hard, meta, recovered.entries, self._report_duty)
         self._leads = 0
         """The term in which it leads, or 0."""
         self._role = Role.FOLLOWER
@@ -157,6 +175,15 @@ class Member:
         self._syncing: asyncio.Task[None] | None = None
         self._installing: asyncio.Task[None] | None = None
         self._over: asyncio.Future[None] = self._loop.create_future()
+        self._has_one_timer = _has_one_timer(config)
+        self._trace: LogPositionTrace | None = None
+        if config.trace and self._has_one_timer:
+            self._trace = LogPositionTrace(host, config.trace, self.node, storage.snapshots)
+        self._shown = RaftState(host) if config.show else None
+        if self._shown is not None:
+            self._shown.restore(meta.index)
+            self._shown.write(recovered.hard, recovered.entries)
+            self._shown.show(self.node.status())
 
     def _raft_config(self) -> RaftConfig:
         return _raft_config(self.host.name, self.config)
@@ -248,6 +275,8 @@ class Member:
                 if not (ready.committed or ready.must_sync or ready.snapshot_wanted):
                     break  # nothing was given to the node since, so it has nothing new
             self._arm_timer()
+            if self._trace is not None:
+                self._trace.note()
         except Exception as error:  # a callback has no caller to raise to
             self._fail(error)
 
@@ -268,21 +297,25 @@ class Member:
             deadline = other
         if self._gathered_at < deadline:
             deadline = self._gathered_at
-        if self._timer is None or deadline < self._timer_at:
+        if self._timer is None or deadline < self._timer_at or (self._has_one_timer and deadline != self._timer_at):
             if self._timer is not None:
                 self._timer.cancel()
             self._timer_at = deadline
             self._timer = self._loop.call_at(deadline, self._on_timer) if deadline < inf else None
 
     def _follow_election_timer(self, due: float) -> None:
-        """Notes the timer at once if there is no leader, and otherwise when a heartbeat is overdue."""
+        """Notes the timer at once if there is no leader, and otherwise when a heartbeat is overdue.
+
+        A member with one timer cannot wait for that, and notes each renewal."""
         if self._timer_notes is None:
             return
         if due != self._election.due:
             self._election = Timer(ELECTION, "", self._now(), due)
         if self._overdue is not None:
             self._overdue.cancel()
-        if self.node.leader or due == inf:
+        if self._has_one_timer and due == inf:
+            self._timer_notes.end(ELECTION)
+        elif not self._has_one_timer and (self.node.leader or due == inf):
             self._timer_notes.end(ELECTION)
             self._overdue = self._loop.call_later(OVERDUE * self.config.heartbeat, self._note_election_timer)
         else:
@@ -319,7 +352,7 @@ class Member:
                 was_stalled = now > self._timer_at + self.config.heartbeat
                 if was_stalled and self._leads:
                     self.host.mark("leader-stalled")
-                node.tick(now, was_stalled=was_stalled)
+                node.tick(now, was_stalled=was_stalled and not self.config.paper)
             if self._timer_notes is not None and node.role is LEADER:
                 self._note_quorum_timer(self._timer_notes, now)
         if self._proposals:
@@ -385,6 +418,9 @@ class Member:
         if ready.changed is not None:
             self._on_role_change(ready.changed)
         self._duties.ready(ready.number, ready, self._leads)
+        if self._shown is not None:
+            self._shown.write(ready.hard, ready.entries)
+            self._shown.show(self.node.status())
         if ready.refused is not None:
             report_refusal(self.host, ready.refused)
         for meta, offset, data in ready.chunks:
@@ -424,6 +460,10 @@ class Member:
             self._start_sync()
         elif ready.committed:
             self._bus.flush()
+
+    def _report_duty(self, duty: str, sentence: str) -> None:
+        if self.config.commit_own_term or duty not in _NEED_OWN_TERM:
+            self._on_broken_duty(duty, sentence)
 
     def _on_broken_duty(self, duty: str, sentence: str) -> None:
         """The member stops before the mistake is stored or sent."""
@@ -560,6 +600,8 @@ class Member:
         self.term_guard._admit(self.node.term)
         self.applied = meta.index
         self._duties.installed(meta)
+        if self._shown is not None:
+            self._shown.restore(meta.index)  # the Ready with the reply to the leader shows it
         self._snapshotter.on_install(meta, self._applied_bytes)
         if self._waiting.pending:
             self.host.mark("snapshot-over-writes")
@@ -567,7 +609,7 @@ class Member:
 
 
 def _raft_config(name: str, config: Config) -> RaftConfig:
-    return RaftConfig(
+    usual = RaftConfig(
         id=name,
         members=config.members,
         heartbeat_seconds=config.heartbeat,
@@ -581,4 +623,8 @@ def _raft_config(name: str, config: Config) -> RaftConfig:
         lease_clock_error=config.lease_clock_error,
         commit_delay_seconds=config.commit_delay,
         wait_for_own_vote=True,  # writes name a term, which must have only one leadership
+        commit_own_term=config.commit_own_term,
     )
+    if not config.paper:
+        return usual
+    return replace(usual, paper=True, pre_vote=False, check_quorum=False, patience=1.0, max_inflight=1)

@@ -26,6 +26,7 @@ WINGS = (
     "cluster._own_hosts",
     "cluster._legacy",
     "store._raftos",
+    "store._teaching",
     *(f"nodes._{name}" for name in "kubelet runtime proxy network addons cloud".split()),
 )
 
@@ -55,6 +56,7 @@ GROUND = (
     "cluster._base.added_hosts",
     "cluster._base.cluster_names",
     "cluster._base.formats",
+    "cluster._base.initial_logs",
     "cluster._base.name_ranges",
     "cluster._base.spool",
     "cluster._base.state_folder",
@@ -216,6 +218,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.timer_support": ("cluster._base.config", "cluster._base.errors", "cluster._base.timers"),
     "cluster._base.cluster_names": ("cluster._base.errors",),
     "cluster._base.node_hosts": (),
+    "cluster._base.initial_logs": ("cluster._base.errors",),
     "cluster._base.name_ranges": ("cluster._base.errors",),
     "cluster._world.wire": ("cluster._world.host",),
     "cluster._world": GROUND,
@@ -256,6 +259,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._containers.images.entry_point",
         "cluster._base.program",
         "cluster._base.config",
+        "cluster._base.initial_logs",
         "cluster._base.timer_support",
         "cluster._base.timers",
         "cluster._base.units",

@@ -3,6 +3,7 @@
 errors, program                 the errors of the product, and the command lines that their remedies suggest
 libraries                       what Capstan and its extras need, and the commands that install it
 config                          what a cluster consists of
+initial_logs                    reads the logs with which the store's members can begin
 timers, timer_support           the timers that a user can set, and which components can follow them
 addresses, address_plan         its addresses on loopback, and those of its pods on either pod network
 cluster_names, name_ranges      the names of a federation's hosts, and ranges of names such as `worker-0..9`

@@ -301,7 +301,11 @@ LAB_PARTS = {
 """Maps each part that a lab replaces to the component in which it runs."""
 LAB_MEMBERS = 4
 """The texts of the Raft labs promise so many members, and solutions may count on it."""
+TEACHING_FLAGS = {"show": False, "paper": False, "commit_own_term": True}
+"""The flags of our Raft for lectures, with their defaults."""
+TEACHING_OPTIONS = (*TEACHING_FLAGS, "logs", "term")
 _NOT_IN_LAB_RAFT = (
+    *TEACHING_OPTIONS,
     "patience",
     "pre_vote",
     "commit_delay",
@@ -313,7 +317,7 @@ _NOT_IN_LAB_RAFT = (
     "snapshot_share",
 )
 STORE_FLAGS = ("pre_vote", "blocking_sync")
-"""The options of the store's members that are true or false. All others are numbers."""
+"""The options that are true or false, and that our Raft shares with etcd."""
 ETCD_OPTIONS = ("heartbeat", "election", "snapshot_entries", "quota_bytes", "max_request_bytes", *STORE_FLAGS)
 """The options of the store's members that etcd has too."""
 RAFTOS_SETTINGS = (
@@ -326,7 +330,10 @@ RAFTOS_REPAIRS = (
     *("confirm_reads", "syncs", "catch_up", "pre_vote"),
 )
 """Each of these options of the repaired raftos switches one repair."""
-ALL_STORE_FLAGS = frozenset((*STORE_FLAGS, *RAFTOS_REPAIRS))
+ALL_STORE_FLAGS = frozenset((*STORE_FLAGS, *RAFTOS_REPAIRS, *TEACHING_FLAGS))
+"""All other options of the store's members are numbers, except the text `logs`."""
+SHOWING_ENGINES = ("raft", "eventual")
+"""The engines that have the option `show`."""
 
 
 def engine_for(name: str, *, is_store_alone: bool) -> str:
@@ -460,9 +467,9 @@ class ClusterSpec:
     stores: Mapping[str, str] = field(default_factory=dict)
     """Members of the store (store-N) with their machines, once `store member add`, `remove` or `replace` has changed
     them. Engine `raft` only."""
-    store_options: Mapping[str, float | bool] = field(default_factory=dict)
+    store_options: Mapping[str, float | bool | str] = field(default_factory=dict)
     """Holds the options of each member, by the names of `store.config.Config`. They apply to `raft`, to the repaired
-    raftos and to a cluster's own etcd."""
+    raftos and to a cluster's own etcd. The engine `eventual` has only `show`."""
     strict_images: bool = False
     """An image or tag that is neither built in nor built fails to be pulled."""
     dns: bool = False
@@ -522,9 +529,9 @@ class ClusterSpec:
             ),
             (not self.stores or self.engine == "raft", "stores", "none but with engine raft"),
             (
-                not self.store_options or self.engine in OWN_KEY_SPACE or self.runs_etcd,
+                not self.store_options or self.engine in (*OWN_KEY_SPACE, "eventual") or self.runs_etcd,
                 "store_options",
-                "none but with engine raft or raftos, or with etcd and no URLs",
+                "none but with engine raft, raftos or eventual, or with etcd and no URLs",
             ),
             (self.engine in ENGINES, "engine", f"one of {', '.join(ENGINES)}"),
             (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),

@@ -112,6 +112,19 @@ class ShownStates:
         return {name: (old.get(name), new.get(name)) for name in changed}
 
 
+class StateNotes:
+    """Writes the notes of one boot of a component, whose values are plain and never change in place."""
+
+    def __init__(self, note: Callable[[str, Difference], None]) -> None:
+        self._note = note
+        self._shown: State = {}
+
+    def show(self, state: State) -> None:
+        if difference := difference_of(self._shown, state):
+            self._shown = state
+            self._note(STATE, difference)
+
+
 def _kind_and_number(host: str) -> tuple[str, int, str]:
     return host.rpartition("-")[0], len(host), host
 

@@ -45,6 +45,12 @@ class Config:
     wait_for_own_vote: bool = False
     """Whether the only voter leads only once its vote is durable. If it leads at once, its log is safe too, but after a
     crash it may lead in the same term again."""
+    paper: bool = False
+    """Whether the messages are those of the paper's figures. A follower gets one entry at a time, and learns the commit
+    index only with an entry or a heartbeat. All get their heartbeats together. A refused candidate stays one."""
+    commit_own_term: bool = True
+    """Whether a leader commits by counting only entries of its own term (3.6.2). False is unsafe, and a member then
+    lets a leader overwrite entries that it took for committed."""
 
     @property
     def leases(self) -> bool:

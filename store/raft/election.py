@@ -198,7 +198,7 @@ def _count_votes(state: State) -> None:
     elif result is Outcome.WON:
         decisions.won(state)
         leader.become_leader(state)
-    elif result is Outcome.LOST:
+    elif result is Outcome.LOST and not state.config.paper:
         decisions.campaign_failed(state)
         # The campaign has set the timer for the next one; as a follower we let others win meanwhile.
         state.become_follower(state.term, "")

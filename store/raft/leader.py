@@ -82,7 +82,7 @@ def tick(state: State, was_stalled: bool = False) -> None:
         return
     for follower in state.followers.values():
         # Nearly due counts as due, so that one wake-up serves all followers.
-        if follower.sent + 0.75 * config.heartbeat_seconds <= now:
+        if config.paper or follower.sent + 0.75 * config.heartbeat_seconds <= now:
             follower.due = True
         if follower.state is REPLICATE and not recently_active(state, follower):
             # It does not answer: stop the stream of entries; heartbeats find it when it is back.
@@ -133,7 +133,7 @@ def send_to_followers(state: State, out: list[Message]) -> None:
     batches: Batches = {}
     last, commit, needed = state.log.last, state.log.commit, state.reads.needed
     delay, commit_unsent = state.config.commit_delay_seconds, False
-    send_commit = not delay or state.now >= state.commit_notice_at
+    send_commit = not state.config.paper and (not delay or state.now >= state.commit_notice_at)
     for follower in state.followers.values():
         if follower.state is REPLICATE and follower.next > last and not follower.due:
             if follower.round_sent >= needed and (follower.commit_sent >= commit or not send_commit):
@@ -147,7 +147,7 @@ def send_to_followers(state: State, out: list[Message]) -> None:
         if len(out) > before:
             follower.sent = state.now
             follower.due = False
-    if not commit_unsent:
+    if not commit_unsent or state.config.paper:
         state.commit_notice_at = inf
     elif state.commit_notice_at == inf:
         state.commit_notice_at = state.now + delay
@@ -166,7 +166,8 @@ def _send_entries(state: State, follower: Progress, out: list[Message], batches:
     while follower.next <= log.last and not follower.blocked(config.max_inflight, config.max_inflight_bytes):
         batch = batches.get(follower.next)
         if batch is None:
-            batch = batches[follower.next] = log.batch(follower.next, config.max_append_bytes)
+            most_bytes = -1 if config.paper else config.max_append_bytes  # no-ops have 0 bytes
+            batch = batches[follower.next] = log.batch(follower.next, most_bytes)
         entries, size = batch
         out.append(_make_append(state, follower, follower.next - 1, entries, state.reads.round))
         follower.sent_entries(entries[-1].index, size)
@@ -339,7 +340,9 @@ def advance_commit(state: State) -> None:
     matches = {name: follower.match for name, follower in state.followers.items()}
     matches[state.id] = own_match(state)
     index = quorum_value(state.configuration, matches, 0)
-    if index <= log.commit or not is_of_current_term(state, index):
+    if index <= log.commit:
+        return
+    if state.config.commit_own_term and not is_of_current_term(state, index):
         return
     if state.reasons.commit_cause is not None:
         decisions.committed(state, index, matches, state.reasons.commit_cause)

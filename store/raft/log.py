@@ -40,6 +40,8 @@ class Log:
             raise InvariantViolation(f"stored log ends at {self.last}, but {commit} was committed and durable here")
         self.commit = max(snapshot.index, commit)
         self.applied = self.applying = snapshot.index
+        self.is_commit_final = True
+        """False only where an unsafe rule commits (`Config.commit_own_term`)."""
 
     @property
     def last_term(self) -> int:
@@ -104,7 +106,11 @@ class Log:
 
     def _cut(self, index: int) -> None:
         if index <= self.commit:
-            raise InvariantViolation(f"cutting the log at {index}, but {self.commit} is committed")
+            if self.is_commit_final:
+                raise InvariantViolation(f"cutting the log at {index}, but {self.commit} is committed")
+            self.commit = index - 1
+            self.applying = min(self.applying, self.commit)
+            self.applied = min(self.applied, self.commit)
         del self.entries[index - self.first :]
         self.last = index - 1
         self.stable = min(self.stable, index - 1)

@@ -223,6 +223,7 @@ class Node:
         snapshot = stored.snapshot
         base = snapshot.configuration if snapshot.index else Configuration(config.members)
         log = Log(snapshot, stored.entries, stored.hard.commit)
+        log.is_commit_final = config.commit_own_term
         self._state = state = State(config, log, Configurations(snapshot.index, base, log.entries), rng, now)
         self._hard = state.durable = restore_hard_state(stored)
         state.term, state.vote, state.disk_id = self._hard.term, self._hard.vote, self._hard.id

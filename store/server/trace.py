@@ -48,6 +48,10 @@ class LogPositionTrace:
 
     def start(self) -> None:
         """The first note is made now."""
+        self.note()
+        asyncio.get_running_loop().call_later(self._interval, self.start)
+
+    def note(self) -> None:
         status, snapshot = self._node.status(), self._snapshots.newest
         position = {
             "term": status.term,
@@ -62,4 +66,3 @@ class LogPositionTrace:
         if position != self._noted:
             self._noted = position
             self._host.note("log", {**position, "terms": list(map(list, self._terms))})
-        asyncio.get_running_loop().call_later(self._interval, self.start)

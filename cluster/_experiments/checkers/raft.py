@@ -197,7 +197,7 @@ def _consecutive_events(events: Iterable[RaftEvent]) -> Iterator[tuple[RaftEvent
 
 
 def _check_leader_completeness(run: Run, _: Options) -> Finding:
-    """A new leader's first "log" event of its term must not be shorter than what was committed in earlier terms."""
+    """A new leader's first "log" event of its term must have the last entry that was committed in earlier terms."""
     leaders = [e for e in raft_events(run.records, "role") if e.data.get("role") == "leader"]
     logs = _telling_logs(_stream(run.records, "log"), leaders)
     violations: list[RaftViolation] = []
@@ -216,7 +216,22 @@ def _check_leader_completeness(run: Run, _: Options) -> Finding:
                 f"{newest.time:.3f} s"
             )
             violations.append((text, [leader.number, own.number, newest.number]))
+            continue
+        index = newest.get("commit")
+        committed_term, own_term = _term_at(newest, index), _term_at(own, index)
+        if committed_term and own_term and committed_term != own_term:
+            text = (
+                f"{leader.label} was elected in term {leader.get('term')} at {leader.time:.3f} s with an entry of term "
+                f"{own_term} at index {index}, though {newest.label} had committed one of term {committed_term} there "
+                f"at {newest.time:.3f} s"
+            )
+            violations.append((text, [leader.number, own.number, newest.number]))
     return _finding(run, "leader-completeness", violations, looked_at, "new leaders with a known log")
+
+
+def _term_at(log: RaftEvent, index: int) -> int:
+    """Returns the term of an entry, or 0 if the note does not reach back to it."""
+    return max((term for start, term in log.data.get("terms", ()) if start <= index), default=0)
 
 
 def _telling_logs(logs: Iterable[RaftEvent], leaders: Sequence[RaftEvent]) -> list[RaftEvent]:

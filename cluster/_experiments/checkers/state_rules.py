@@ -24,7 +24,7 @@ _MOST_HOSTS = 9
 """A verdict shows the states of so many hosts."""
 _OPTIONS = {
     "run": Option("text", "a Python function of the states, as FILE.py:FUNCTION; it is required"),
-    "hosts": Option("words", "kinds of added hosts whose states it gets; default: all", ()),
+    "hosts": Option("words", "kinds of added hosts, or `store`, whose states it gets; default: all", ()),
     "name": Option("text", "name in the verdict; default: that of the function", ""),
 }
 _WITHIN = Option("duration", "how long the run waits for it after `settle`", 10.0)

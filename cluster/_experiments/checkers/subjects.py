@@ -84,7 +84,9 @@ class Subjects:
     def of_check(self, check: Check, options: Options) -> Subject:
         """A check of operations judges whatever answers the workloads that it reads."""
         meta, needs = self._run.meta, check.needs
-        if check.about == "added" or self._judges_added(check, options):
+        if check.about == "added":
+            return self._of_rule(options)
+        if self._judges_added(check, options):
             return self.added()
         if not (needs.clients or needs.of_all_types) or not (meta.asks_pods or meta.api_workloads):
             return self.part(check.about)
@@ -95,6 +97,12 @@ class Subjects:
         if needs.requests and meta.asks_pods and not (self.asking_pods or (read and options["workload"])):
             return self.application()  # its clients have not got as far as a request
         return self.part("cluster" if read and set(read) <= set(meta.api_workloads) else check.about)
+
+    def _of_rule(self, options: Options) -> Subject:
+        """A rule judges the states of added hosts, or those of the store's members."""
+        if self._run.meta.added and options.values.get("hosts") != ("store",):
+            return self.added()
+        return self.part("store")
 
     def _judges_added(self, check: Check, options: Options) -> bool:
         """The user's own check does, unless it is meant for the operations of a workload. So does any check of

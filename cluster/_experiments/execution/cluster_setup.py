@@ -258,6 +258,8 @@ async def delete_workload_data(context: RunContext) -> None:
     """Delete the keys and objects that workloads wrote. Called before and after a run in a cluster that stays up."""
     if not context.spec.has_store:
         return
+    if context.spec.store_alone and not context.scenario.workloads:  # its logs are to hold only what the user writes
+        return
     store, start = await context.store(), PREFIX.encode()
     await store.delete(start, prefix_end(start), timeout=API_TIMEOUT)
     if context.has_apiservers:

@@ -222,8 +222,14 @@ class RunContext:
         if not self._host_notes:
             from cluster._experiments.execution.host_notes import HostNotes  # few runs need this import
 
-            self._host_notes.append(HostNotes(self.world, is_simulated=self.environment.name == "sim"))
+            is_simulated = self.environment.name == "sim"
+            self._host_notes.append(HostNotes(self.world, is_simulated=is_simulated, with_members=self.members_show))
         return self._host_notes[0]
+
+    @property
+    def members_show(self) -> bool:
+        """Whether the members of the store show their states."""
+        return bool(self.spec.store_options.get("show") or self.scenario.shape.options.get("show"))
 
     def forget_host_notes(self) -> None:
         if self._host_notes:
@@ -325,6 +331,8 @@ class RunContext:
 
     def store_options(self, base: Spec) -> Spec:
         """The spec of a store member with the scenario's options, and with the trace that reports need."""
+        if self.spec.engine == "eventual":
+            return configured(base, **self.scenario.shape.options)
         if self.spec.engine not in OWN_KEY_SPACE:
             return base
         if self.inspector is not None:
@@ -371,7 +379,7 @@ class RunContext:
         )
         if spec.federation is None:
             shape = replace(shape, master_nodes=spec.master_nodes, kubelet=spec.kubelet)
-            return replace(shape, add=spec.added, only=spec.only or "cluster")
+            return replace(shape, add=spec.added, only=spec.only or "cluster", options=spec.store_options)
         members = {}
         for name, member in spec.federation.members.items():
             count = sum(machine.startswith(f"{name}.worker-") for machine in machines)

@@ -30,7 +30,7 @@ _EVENTS = frozenset((*shown_states.EVENTS, DECISION))
 class HostNotes:
     """The latest `states`, and the number of `decisions` by rule and host, since the cluster was started."""
 
-    def __init__(self, world: World, *, is_simulated: bool) -> None:
+    def __init__(self, world: World, *, is_simulated: bool, with_members: bool = False) -> None:
         self.states = ShownStates()
         self.decisions: dict[str, Counter[str]] = {}
         self.on_state: Callable[[Record], None] = lambda record: None
@@ -49,7 +49,8 @@ class HostNotes:
             from cluster._world.proc.world import ProcWorld
 
             assert isinstance(world, ProcWorld)  # a federation takes no added hosts
-            self._follower = JournalFollower(world.layout.root / "journal", _may_tell_of_added_hosts)
+            is_read = _may_tell_of_states if with_members else _may_tell_of_added_hosts
+            self._follower = JournalFollower(world.layout.root / "journal", is_read)
 
     @property
     def is_polled(self) -> bool:
@@ -105,6 +106,10 @@ class HostNotes:
             return
         while self._waiting:
             self._waiting.pop(0).set_result(None)
+
+
+def _may_tell_of_states(writer: str) -> bool:
+    return writer.startswith("store-") or _may_tell_of_added_hosts(writer)
 
 
 def _may_tell_of_added_hosts(writer: str) -> bool:

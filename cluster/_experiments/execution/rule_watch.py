@@ -29,7 +29,7 @@ from cluster._experiments.checkers.options import resolve
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.host_notes import POLL_INTERVAL
 from cluster._experiments.history.host_states import INVARIANT, RULES
-from cluster._experiments.scenario.model import CheckSpec, Scenario
+from cluster._experiments.scenario.model import CheckSpec, Scenario, showing_kinds
 from cluster._experiments.scenario.own_programs import rules_of
 from cluster._own_hosts import watchdog
 from cluster._own_hosts.rules import Answer, Rule
@@ -215,8 +215,9 @@ class RuleWatch:
         world = self._context.world
         if not isinstance(world, SimWorld) or not self._can_halt:
             return
+        kinds = showing_kinds(self._context.scenario.shape)
         for name, host in world.network.hosts.items():
-            if host.boot is not None and name.rpartition("-")[0] in self._context.spec.added:
+            if host.boot is not None and name.rpartition("-")[0] in kinds:
                 host.boot.dead, host.boot.parked = True, []
 
     def _cancel(self) -> None:

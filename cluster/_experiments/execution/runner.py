@@ -219,7 +219,8 @@ class Runner:
         await self.log.traffic.begin(self.context.environment.folders)
         await self._record_machines()
         await self._observer.start(whole_history=True)
-        await cluster_setup.wait_ready(self.context, self._observer)
+        if self.context.has_apiservers or "logs" not in self.scenario.shape.options:  # an election would change those
+            await cluster_setup.wait_ready(self.context, self._observer)
         if self.context.environment.spec is not None:
             await cluster_setup.delete_workload_data(self.context)
         elif self.context.spec.replace and self.context.has_apiservers:
@@ -417,7 +418,8 @@ class Runner:
     def _earlier_states(self, journal: Sequence[Record]) -> list[Record]:
         """Returns the states of hosts that ran before the run began, since their later notes have only differences."""
         states = shown_states.ShownStates()
-        for record in JOURNAL_SPOOLING.select(journal, shown_states.EVENTS) if self.context.spec.added else ():
+        has_states = self.context.spec.added or self.context.members_show
+        for record in JOURNAL_SPOOLING.select(journal, shown_states.EVENTS) if has_states else ():
             if record[0] < self._began:
                 states.apply(record)
         return states.as_notes(0.0)

@@ -62,7 +62,9 @@ def is_unfinished(run: Run) -> bool:
 
 def state_notes(run: Run) -> list[Record]:
     """Returns the notes that `ShownStates` needs, in the order of time."""
-    return sorted(JOURNAL_SPOOLING.select(run.records, EVENTS), key=itemgetter(0)) if run.meta.added else []
+    if not run.meta.added and not any(JOURNAL_SPOOLING.select(run.records, (STATE,))):
+        return []
+    return sorted(JOURNAL_SPOOLING.select(run.records, EVENTS), key=itemgetter(0))
 
 
 class StateChange(NamedTuple):

@@ -32,7 +32,7 @@ def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str])
     shape = replace(scenario.shape, replace={**scenario.shape.replace, **replaced})
     store = engine_for(store, is_store_alone=shape.only == "store" and shape.engine != REPAIRED_RAFTOS)
     if store and store != shape.engine:
-        if shape.options and not {store, shape.engine} <= set(ONE_HISTORY):
+        if shape.options.keys() - {"show"} and not {store, shape.engine} <= set(ONE_HISTORY):
             text = f"the scenario's options are those of engine {shape.engine}"
             raise UsageError(text, place="--store", remedy="copy the scenario, and leave out cluster.options")
         shape = replace(shape, engine=store, stated=None if shape.stated is None else shape.stated | {"engine"})

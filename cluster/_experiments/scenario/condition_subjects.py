@@ -261,7 +261,7 @@ SUBJECTS: Mapping[str, Subject] = {
         name="HOST",
     ),
     "hosts": Subject(
-        "the added hosts that run and show some values",
+        "the hosts that run and show some values",
         {"count": _count("how many there are (`count` may be left out)", "hosts shown:role=follower+term=2 >= 2")},
         name="shown:NAME=VALUE",
     ),

@@ -411,3 +411,8 @@ class Scenario:
     @property
     def entries(self) -> tuple[Step, ...]:
         return (*self.warm_up, *self.timeline)
+
+
+def showing_kinds(shape: ClusterShape) -> list[str]:
+    """Returns the kinds of the hosts that may show states."""
+    return [*shape.add, "store"] if shape.options.get("show") else list(shape.add)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from cluster._base.added_hosts import rule_name
-from cluster._experiments.scenario.model import CheckSpec, Program, Scenario, Workload
+from cluster._experiments.scenario.model import CheckSpec, Program, Scenario, Workload, showing_kinds
 from cluster._experiments.scenario.yaml_source import suggest
 
 CHECK, CUSTOM = "own", "custom"
@@ -52,14 +52,18 @@ def _rule_problems(check: CheckSpec, scenario: Scenario) -> Iterator[tuple[str, 
         yield f"{check.check} needs a Python function as its `run`", f"such as {check.check}: {{run: rules.py:agree}}"
     elif sum(each.check == check.check and rule_name(each.options) == name for each in scenario.checks) > 1:
         yield f"two checks {check.check} are called {name!r}", "give each a `name` that tells them apart"
-    if not shape.add:
-        yield f"{check.check} judges the states of added hosts, and there are none", "add them with `cluster.add`"
+    showing = showing_kinds(shape)
+    if not showing:
+        remedy = "add them with `cluster.add`, or give the store the option `show: true`"
+        yield f"{check.check} judges the states of added hosts, and there are none", remedy
         return
     given = check.options.get("hosts") or ()
     kinds = [kind.strip() for kind in given.split(",")] if isinstance(given, str) else given
     for kind in kinds if isinstance(kinds, list | tuple) else ():
-        if kind and str(kind) not in shape.add:
-            yield f"there are no added hosts of the kind {kind!r}", suggest(str(kind), list(shape.add))
+        if kind == "store" and kind not in showing:
+            yield "the members of the store show no states", "give the store the option `show: true`"
+        elif kind and str(kind) not in showing:
+            yield f"there are no added hosts of the kind {kind!r}", suggest(str(kind), showing)
 
 
 def check_problems(check: CheckSpec, scenario: Scenario) -> Iterator[tuple[str, str]]:

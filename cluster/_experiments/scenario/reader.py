@@ -308,6 +308,10 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
     return ClusterShape(**found, stated=frozenset(found.keys() & given.keys() & {"masters", "workers", "engine"}))
 
 
+def _log_text(log: Any) -> str:
+    return " ".join(map(str, log)) if isinstance(log, list) else str(log)
+
+
 def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, reading: ParseContext) -> dict[str, Any]:
     """By the names of `store.config.Config`; snapshotEntries is snapshot_entries."""
     result = {}
@@ -317,7 +321,9 @@ def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, read
             reading.problems.add(item, f"the store has no option {name!r}", suggest(plain, STORE_OPTIONS))
             continue
         value = options[name]
-        if plain in ALL_STORE_FLAGS:
+        if plain == "logs":
+            value = " / ".join(map(_log_text, value)) if isinstance(value, list) else _log_text(value)
+        elif plain in ALL_STORE_FLAGS:
             if not isinstance(value, bool):
                 reading.problems.add(item, f"{name} is not true or false", "true or false")
                 continue

@@ -301,6 +301,11 @@ STORE_OPTIONS = (
     "pre_vote",
     "blocking_sync",
     "gather_period",
+    "show",
+    "paper",
+    "commit_own_term",
+    "logs",
+    "term",
 )
 """Of engine raft: all fields of `store.config.Config` except the list of members."""
 

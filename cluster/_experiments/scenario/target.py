@@ -89,7 +89,7 @@ ROLES: Mapping[str, Role] = {
     ),
     "decided": Role("the added host that was the last to record a decision by this rule", "decided:lead", "RULE"),
     "shown": Role(
-        "every added host that runs and shows these values (NAME=VALUE[+NAME=VALUE])", "shown:role=leader", "NAME=VALUE"
+        "every host that runs and shows these values (NAME=VALUE[+NAME=VALUE])", "shown:role=leader", "NAME=VALUE"
     ),
     "apiserver-of": Role(
         "the apiserver that a host (or leader:..., holder:...) talks to",

@@ -206,6 +206,8 @@ def _check_among_added(atom: TargetTerm, extent: ClusterExtent) -> Problem | Non
     kinds = list(extent.shape.add)
     if atom.role == "kind":
         return _added_kind(atom.arg, extent)
+    if atom.role == "shown" and extent.shape.options.get("show"):
+        return None
     if not kinds:
         return f"{describe(atom)} in a cluster without added hosts", "cluster.add, or up --add"
     if atom.role not in ("decided", "shown", "all", "rest"):

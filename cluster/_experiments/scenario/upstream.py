@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +14,7 @@ from cluster._base.config import (
     RAFTOS_SETTINGS,
     REPAIRED_RAFTOS,
     STORE_FLAGS,
+    TEACHING_FLAGS,
     UPSTREAM,
     UPSTREAM_COMPONENTS,
     ClusterSpec,
@@ -22,8 +23,11 @@ from cluster._base.config import (
     labs_in,
 )
 from cluster._base.errors import UsageError
+from cluster._base.initial_logs import read_logs
 from cluster._base.timers import LONGEST_ELECTION, timing_for
 from cluster._experiments.scenario.model import ClusterShape, Step, TargetTerm
+
+_FIXED_BY_PAPER = ("pre_vote", "patience", "max_append_bytes", "commit_delay", "lease_clock_error", "retransmit")
 
 
 def programs_of(shape: ClusterShape) -> list[str]:
@@ -56,10 +60,35 @@ def check_options(shape: ClusterShape, place: str = "") -> None:
     if shape.engine == "etcd":
         check_etcd_options(shape.options, timing_for(shape.profile, shape.timers), place)
     check_engine_takes_options(shape.engine, shape.options, place)
+    check_teaching_options(shape.options, [f"store-{number}" for number in range(shape.masters)], place)
+
+
+def check_teaching_options(options: Mapping[str, Any], founders: Sequence[str], place: str) -> None:
+    """Raises UsageError for logs that Raft cannot have made, and for an option that would have no effect.
+
+    A cluster whose members have changed has no `founders`, and its `logs` were checked when it was new."""
+    for name in _FIXED_BY_PAPER if options.get("paper") else ():
+        if name in options:
+            raise UsageError(f"paper leaves no choice of {camel_case(name)}", place=place, remedy="leave one out")
+    term = options.get("term", 0)
+    if "term" in options and "logs" not in options:
+        raise UsageError("term is the term in which the members begin with their logs", place=place, remedy="add logs")
+    if term % 1:
+        raise UsageError(f"{term} is no term", place=place, remedy="give a whole number")
+    if "logs" not in options or not founders:
+        return
+    try:
+        read_logs(options["logs"], int(term), founders)
+    except UsageError as error:
+        raise UsageError(error.args[0], place=place, remedy=error.remedy) from None
 
 
 def check_engine_takes_options(engine: str, options: Mapping[str, Any], place: str) -> None:
-    if options and engine not in (*OWN_KEY_SPACE, "etcd"):
+    if engine == "eventual":
+        for name in sorted(options.keys() - {"show"}):
+            text = f"engine {engine} has no option {camel_case(name)!r}"
+            raise UsageError(text, place=place, remedy="leave it out, since this engine has only the option show")
+    elif options and engine not in (*OWN_KEY_SPACE, "etcd"):
         text = f"engine {engine} has no option {camel_case(next(iter(options)))!r}"
         raise UsageError(text, place=place, remedy="leave it out, since this engine has no options")
 
@@ -77,7 +106,8 @@ def check_raftos_options(engine: str, options: Mapping[str, Any], place: str) ->
 
 def missing_store_flags(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
     """Returns the options of `up` that a running cluster would have needed for the shape's flags of the store."""
-    present = {**dict.fromkeys(RAFTOS_REPAIRS, True), "blocking_sync": spec.engine == "etcd", **spec.store_options}
+    defaults = {**dict.fromkeys(RAFTOS_REPAIRS, True), **TEACHING_FLAGS, "blocking_sync": spec.engine == "etcd"}
+    present = {**defaults, **spec.store_options}
     wanted = {
         name: value for name, value in shape.options.items() if name in ALL_STORE_FLAGS and value != present[name]
     }

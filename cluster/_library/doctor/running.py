@@ -135,13 +135,13 @@ async def store_leader(session: Session, status: Status, timeout: float) -> str:
 
 
 async def check_store(session: Session, status: Status) -> list[Finding]:
-    from cluster._library.connection.store_clients import SAME_REVISIONS, maintenance_client
+    from cluster._library.connection.store_clients import SAME_REVISIONS
 
     where, spec, names = session.folder, session.spec, members(session.spec)
     if spec.engine == "eventual" or not spec.has_store:
         return []
     running, end = answering(status, names), time.monotonic() + PATIENCE
-    while not await store_leader(session, status, PATIENCE):
+    while not (leader := await store_leader(session, status, PATIENCE)):
         if spec.etcd is None and 2 * len(running) <= len(names):
             text = f"the store has no leader: {len(running)} of {len(names)} members run"
             remedy = f"bring back {some([n for n in names if n not in running])}"
@@ -152,10 +152,18 @@ async def check_store(session: Session, status: Status) -> list[Finding]:
             return [Finding("warning", "store", text, f"see {suggest(where, 'store status')}", why=why)]
         await asyncio.sleep(0.2)
     with suppress(StatusError):
-        if spec.engine in SAME_REVISIONS and await (await maintenance_client(session)).alarm(timeout=PATIENCE):
+        if spec.engine in SAME_REVISIONS and await _alarms(session, leader):
             steps = _more_space(where, spec)
             return [Finding("error", "store", "the store's quota is used up, and it refuses writes (NOSPACE)", steps)]
     return []
+
+
+async def _alarms(session: Session, leader: str) -> Sequence[str]:
+    from cluster._library.connection.store_clients import maintenance_client
+
+    if session.spec.store_alone and session.spec.engine == "raft":  # the request for alarms would be a log entry
+        return (await (await session.store()).status(leader, timeout=PATIENCE)).alarms
+    return await (await maintenance_client(session)).alarm(timeout=PATIENCE)
 
 
 def _why_no_leader(where: Path) -> str:

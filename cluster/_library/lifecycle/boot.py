@@ -262,6 +262,8 @@ async def _wait_for_leader(session: Session) -> None:
     spec = session.spec
     if not spec.has_store or not (spec.engine in OWN_KEY_SPACE or spec.runs_etcd):
         return
+    if "logs" in spec.store_options:  # its user wants to see them before an election changes them
+        return
     limit = ready_timeout(spec, BOOT_LIMIT)
     end = time.monotonic() + limit
     while not await running.store_leader(session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT):

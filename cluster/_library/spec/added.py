@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster._base import timer_support
 from cluster._base.added_hosts import HOSTS, STORE, AddedHosts, check_placement, hosts_of
-from cluster._base.config import ClusterSpec
+from cluster._base.config import SHOWING_ENGINES, ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import masters, workers
 
@@ -97,7 +97,10 @@ def with_only(flags: dict[str, Any], given: Sequence[str]) -> dict[str, Any]:
     without_workers = {**flags, "workers": 0, "runtime": "simulated", "dns": False}
     if only == STORE:
         _refuse_others(given, _OF_STORE, "the store")
-        return without_workers
+        is_replaced = any(word != NONE for word in flags["replace"])
+        if flags["engine"] not in SHOWING_ENGINES or is_replaced:
+            return without_workers
+        return {**without_workers, "store_options": {"show": True, **flags["store_options"]}}
     if not flags["add"]:
         raise UsageError("this cluster would have no host", place="--only", remedy=f"give {OPTION}, {_EXAMPLE}")
     _refuse_others(given, _WITHOUT_COMPONENTS, "added hosts")

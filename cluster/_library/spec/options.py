@@ -73,6 +73,23 @@ def _keep_master_nodes(where: Path, old: ClusterSpec, flags: Mapping[str, Any], 
         raise UsageError(f"the masters of cluster {where.name!r} are Nodes", place="--no-master-nodes", remedy=remedy)
 
 
+def _keep_fixed(where: Path, before: Mapping[str, Any], flags: Mapping[str, Any], given: list[str]) -> None:
+    for name, option in FIXED.items():
+        if name in given and flags[name] != before[name]:
+            remedy = "`down --wipe` first, or another --cluster"
+            has = _PARTS[before[name]] if name == "only" else before[name]
+            raise UsageError(f"cluster {where.name!r} has {has}", place=option, remedy=remedy)
+
+
+def _keep_logs(where: Path, old: ClusterSpec, options: Mapping[str, Any]) -> None:
+    for name in ("logs", "term"):
+        if name in options and options[name] != old.store_options.get(name):
+            remedy = "`down --wipe` first, or another --cluster"
+            raise UsageError(
+                f"the members of cluster {where.name!r} have their logs already", place=PLACE, remedy=remedy
+            )
+
+
 def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
     """The options for `up`: of a cluster that exists, those not given are as before, and UsageError for one that cannot
     change."""
@@ -94,11 +111,8 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     if old.only:
         added.with_only({**flags, "only": old.only, "add": old.added}, given)  # refuses what it cannot have
     _keep_master_nodes(where, old, flags, given)
-    for name, option in FIXED.items():
-        if name in given and flags[name] != before[name]:
-            remedy = "`down --wipe` first, or another --cluster"
-            has = _PARTS[old.only] if name == "only" else before[name]
-            raise UsageError(f"cluster {where.name!r} has {has}", place=option, remedy=remedy)
+    _keep_logs(where, old, flags.get("store_options", {}))
+    _keep_fixed(where, before, flags, given)
     if old.engine == "etcd" and "etcd" in given and bool(flags["etcd"]) == old.runs_etcd:
         has = "runs its own etcd" if old.runs_etcd else "has its objects in an etcd outside of it"
         remedy = "`down --wipe` first, or another --cluster"
@@ -203,7 +217,7 @@ def etcd_options(function: F) -> F:
     return function
 
 
-def _callback(context: click.Context, parameter: click.Parameter, words: Sequence[str]) -> dict[str, float]:
+def _callback(context: click.Context, parameter: click.Parameter, words: Sequence[str]) -> dict[str, float | str]:
     return options_of(words)
 
 

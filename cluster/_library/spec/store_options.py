@@ -8,22 +8,29 @@ from collections.abc import Sequence
 from cluster._base.config import ALL_STORE_FLAGS, RAFTOS_REPAIRS, REPAIRED_RAFTOS, ClusterSpec, parse
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
-from cluster._experiments.scenario.upstream import camel_case, check_etcd_options, check_raftos_options
-from cluster._kubernetes.topology import store_config
+from cluster._experiments.scenario.upstream import (
+    camel_case,
+    check_etcd_options,
+    check_raftos_options,
+    check_teaching_options,
+)
+from cluster._kubernetes.topology import members, store_config
 from store.config import Config
 
 PLACE = "--store-option"
 _COUNTS = frozenset(field.name for field in dataclasses.fields(Config) if field.type == "int")
 
 
-def options_of(words: Sequence[str]) -> dict[str, float]:
+def options_of(words: Sequence[str]) -> dict[str, float | str]:
     """ "keepSeconds=1h", "snapshot_entries=100" as fields of `store.config.Config`. UsageError for unknown ones."""
-    found: dict[str, float] = {}
+    found: dict[str, float | str] = {}
     for word in words:
         name, equals, text = word.partition("=")
         plain = _field_of(name)
         if plain in ALL_STORE_FLAGS:
             found[plain] = _flag(name, text)
+        elif plain == "logs":
+            found[plain] = text
         elif equals:
             found[plain] = _number(name, text, whole=plain in _COUNTS)
         else:
@@ -70,11 +77,14 @@ def describe_repairs(spec: ClusterSpec) -> str:
 def check_options(spec: ClusterSpec) -> None:
     """UsageError if a member would not start with these options."""
     check_raftos_options(spec.engine, spec.store_options, PLACE)
+    if spec.engine == "eventual":
+        return
     if spec.runs_etcd:
         check_etcd_options(spec.store_options, spec.timing, PLACE)
     elif spec.store_options:
         from store._raftos.config import Config as RaftosConfig
 
+        check_teaching_options(spec.store_options, () if spec.stores else members(spec), PLACE)
         try:
             parse(RaftosConfig if spec.engine == REPAIRED_RAFTOS else Config, store_config(spec), place=PLACE)
         except UsageError as error:

@@ -43,6 +43,8 @@ class Config:
     """Log records between two snapshots."""
     wal_segment_bytes: int = 4 << 20
     watch_chunk: int = 1_000
+    show: bool = False
+    """Whether the replica shows its values and the writes that have lost, as added hosts show their states."""
 
     def __post_init__(self) -> None:
         names = self.members

@@ -18,6 +18,7 @@ from cluster._world.decisions.values import record
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
 from cluster._world.wire import WireError
+from store._teaching.replica_state import ReplicaState
 from store.engines.eventual.config import Config
 from store.engines.eventual.disk import Journal, RecoveredJournal
 from store.engines.eventual.replica import COMMIT, Replica
@@ -71,6 +72,8 @@ class EventualMember:
         self._waker: asyncio.Future[None] | None = None
         self._saving: asyncio.Task[None] | None = None
         self._recover(recovered)
+        self._shown = ReplicaState(host) if config.show else None
+        self._show()
         self.replica.on_conflict = self._note_conflict  # those in the log were noted by an earlier boot
         if not self.replica.identity:
             self.replica.begin(f"{host.name}.{host.boot}")
@@ -102,6 +105,12 @@ class EventualMember:
         # A replica's identity is the name of its member and the number of a boot.
         loser, winner = (stamp.replica.rpartition(".")[0] for stamp in (lost.lost, lost.won))
         record(self.host, writes_dropped(lost.key, value, lost.writes, loser, winner))
+        if self._shown is not None:
+            self._shown.add_loss(lost, value)
+
+    def _show(self) -> None:
+        if self._shown is not None:
+            self._shown.show(self.replica.records.values())
 
     @property
     def batches(self) -> int:
@@ -168,6 +177,7 @@ class EventualMember:
             items = self.replica.take()
             if items:
                 await self._journal.append(items)
+                self._show()
             self._busy = False
             for outcome in outcomes:
                 outcome()

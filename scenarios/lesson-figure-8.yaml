@@ -1,0 +1,62 @@
+capstan: 1
+name: lesson-figure-8
+title: 'A lesson: Figure 8 loses a committed entry'
+teaches: |
+  An entry of an earlier term is not safe just because a majority has it. Here the rule against counting such entries is
+  switched off. A leader commits one, and the next leader overwrites it. lesson-figure-8-kept has the same faults with the rule.
+worlds: [sim]
+cluster:
+  only: store
+  masters: 5
+  options:
+    show: true
+    paper: true
+    commitOwnTerm: false
+    heartbeat: 1s
+    election: 10s
+    logs:
+    - 1 2:x=2
+    - 1 2:x=2
+    - 1
+    - 1
+    - 1
+choices:
+# store-4 wins term 3, and crashes before any of its entries has arrived.
+- {kill: store-0, at: 300ms, for: 500ms}
+- {loss: raft.append messages from store-4, at: 300ms, for: 500ms}
+- {timeout: store-4, at: 400ms}
+- {kill: store-4, at: 700ms, for: 1100ms}
+# store-0 loses term 3 and wins term 4. Its entry 2 reaches store-2, and its entry 3 reaches no member.
+- {timeout: store-0, at: 900ms}
+- {timeout: store-0, at: 1s}
+- {loss: raft.append messages from store-0 to store-3, at: 900ms, for: 900ms}
+- {loss: raft.append messages from store-0 to store-2, at: raft.append 3 from store-0 to store-2, for: 800ms}
+- {loss: raft.append 1 from store-0 to store-1}
+# A heartbeat tells store-0 that store-1 has entry 2.
+- {timeout: store-0, at: 1400ms}
+- {loss: raft.append 3 from store-0 to store-1}
+# store-4 loses term 4 and wins term 5.
+- {kill: store-0, at: 1700ms, for: 700ms}
+- {timeout: store-4, at: 1900ms}
+- {timeout: store-4, at: 2s}
+timeline:
+- at: 200ms
+  say: This is Figure 8 of the Raft paper. store-0 led in term 2, and its entry x=2 has reached only store-1. Now store-0 will crash. Can store-4 win an election?
+- at: 600ms
+  say: store-4 has won term 3 with the votes of store-2 and store-3. Only its own log has its entry at index 2. Now it will crash, and store-0 will return.
+- at: 1200ms
+  say: store-0 leads in term 4, and has copied x=2 to store-2. So x=2 is on three of the five members. May store-0 commit it?
+- at: 1600ms
+  say: Raft forbids that, but the rule is switched off here. store-0 has counted three copies, and has committed index 2. Now it will crash, and store-4 will return. Can store-4 still win?
+- at: 2200ms
+  say: store-4 has won term 5, because its last entry had a later term than those of its voters. It has overwritten x=2 on store-1 and store-2. What happens when store-0 returns?
+- at: 4200ms
+  say: store-0 has lost x=2 too. The entry was committed, and now no log has it. That is why a leader commits by counting only entries of its own term.
+duration: 4500ms
+settle: 1s
+checks:
+- one-leader-per-term
+- leader-completeness:
+  expect: violated
+  because: store-0 commits an entry of term 2 by counting, and store-4 leads later without it
+- faults-hit

@@ -1,0 +1,40 @@
+capstan: 1
+name: lesson-split-vote
+title: 'A lesson: two candidates split the vote'
+teaches: |
+  Each member has one vote in a term, so two candidates can both miss a majority. That term has no leader. Election
+  timeouts are drawn at random, so one member usually begins the next term well before the others.
+worlds: [sim]
+cluster:
+  only: store
+  masters: 5
+  options:
+    show: true
+    paper: true
+    heartbeat: 1s
+    election: 10s
+    logs: 1 / 1 / 1 / 1 / 1
+choices:
+- {kill: store-4, at: 100ms}
+- {timeout: "store-0, store-1", at: 400ms}
+# Each of the two other members hears from another candidate first.
+- {delay: raft.vote 1 from store-0 to store-2, for: 400ms}
+- {delay: raft.vote 1 from store-1 to store-3, for: 400ms}
+- {delay: raft.vote 1 from store-0 to store-3, for: 500ms}
+- {delay: raft.vote 1 from store-1 to store-2, for: 500ms}
+- {timeout: store-1, at: 1300ms}
+timeline:
+- at: 200ms
+  say: store-4 is down, and no member leads. The timeouts of store-0 and store-1 are about to end together. How many votes does a candidate need?
+- at: 600ms
+  say: It needs three, a majority of all five members. Both are candidates in term 2, and have voted for themselves. store-2 will hear from store-0 first, and store-3 from store-1. Which of them will lead?
+- at: 1100ms
+  say: Neither leads. Each candidate has two votes, and no member votes twice in a term. How does the cluster get out of this?
+- at: 1500ms
+  say: Each member has drawn a new timeout at random, and we have let that of store-1 end first. store-1 has begun term 3, in which all votes were free again, and has won.
+duration: 2s
+settle: 1s
+checks:
+- one-leader-per-term
+- converged
+- faults-hit
