@@ -5,6 +5,7 @@ run, and a `History` keeps its changes. `server` sends them to the scripts in as
 The `draft` keeps the clicks as a scenario: `clicks` and `placement` name their targets for another cluster, `watched`
 adds clients of the user's Services, and `offers` has the checks that can be added. `runs` starts and lists runs,
 and `survival` reads the answers of `survive` for it. `link_messages` captures what crosses a link.
+`clients` write and read one key, the `ledger` and `cut_writes` judge their answers, and `explain_clients` words them.
 `why` asks the explainer about what was clicked.
 
 The scripts in assets/ need no build step. Preact 10.29.8 and htm 3.1.1 lie beside them, with their licences.

@@ -23,14 +23,15 @@ class Write:
 
 @dataclass(frozen=True, slots=True)
 class Agreement:
-    """The value that all clients have read after the healing.
+    """The value that the clients of all sides have read after the healing.
 
     `lost` has the writes that it has certainly displaced. `keeps_all` says that it has certainly displaced none. If
-    neither says anything, the history does not tell."""
+    neither says anything, the history does not tell. `may_be_more` says that the fate of other writes is not known."""
 
     value: Hashable
     lost: tuple[Write, ...] = ()
     keeps_all: bool = False
+    may_be_more: bool = False
 
 
 class CutWrites:
@@ -100,20 +101,25 @@ class CutWrites:
             self._seen.add((side, value))
             if is_stale and not is_local:
                 self._last_stale[side] = max(began, self._last_stale.get(side, began))
-        elif began >= self.until and self.awaits_agreement:
+        elif began >= self.until and self.awaits_agreement and self._decides(is_local):
             self._after_healing[reader] = value
             if self._all_agree():
-                lost = self._lost_to(value)
-                self.agreement = Agreement(value, lost, keeps_all=not is_stale and self.had_one_history())
+                self.agreement = self._agreement_on(value, is_stale=is_stale)
 
     def _side_of(self, machine: str) -> Machines:
         """A machine that reaches several sides counts as a side of its own."""
         return next((side for side in self.sides if machine in side), (machine,))
 
+    def _decides(self, is_local: bool) -> bool:
+        """Says whether reads of this kind have to agree. If the sides have diverged, only local reads show that every
+        replica has settled. Otherwise they would only wait for a member of Raft to catch up, which can take long."""
+        return not is_local or not self.had_one_history()
+
     def _all_agree(self) -> bool:
         if len(set(self._after_healing.values())) > 1:
             return False
-        if not self._readers <= self._after_healing.keys():
+        awaited = {(machine, is_local) for machine, is_local in self._readers if self._decides(is_local)}
+        if not awaited <= self._after_healing.keys():
             return False
         writing = {write.side for write in self.writes} | {side for side, _ in self.failures}
         return writing <= {self._side_of(machine) for machine, _ in self._after_healing}
@@ -125,11 +131,18 @@ class CutWrites:
         acknowledging = {write.side for write in self.writes if write.acknowledged <= self.until}
         return len(acknowledging) <= 1 and not self._last_stale
 
-    def _lost_to(self, value: Hashable) -> tuple[Write, ...]:
+    def _agreement_on(self, value: Hashable, *, is_stale: bool) -> Agreement:
+        if not is_stale and self.had_one_history():
+            return Agreement(value, keeps_all=True)
         winners = [write for write in self.writes if write.value == value]
         if len(winners) != 1:
-            return ()
+            return Agreement(value)
         (winner,) = winners
+        lost = self._lost_to(winner)
+        rivals = [write for write in self.writes if write.side != winner.side]
+        return Agreement(value, lost, may_be_more=len(lost) < len(rivals) or self._earlier is not None)
+
+    def _lost_to(self, winner: Write) -> tuple[Write, ...]:
         lost: list[Write] = []
         for side in self.sides:
             if side != winner.side:

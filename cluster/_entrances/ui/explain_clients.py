@@ -34,7 +34,7 @@ def describe_healing(cut: CutWrites | None) -> dict[str, Any] | None:
         if cut.is_overwritten:
             title, text = "The cut has healed", "New writes hide whether a write of the cut was lost."
         else:
-            title, text = "The cut has healed", "The clients have not yet all read the same value."
+            title, text = "The cut has healed", "The sides have not yet read the same value."
         return {"tone": "down", "title": title, "text": " ".join((text, *refusals))}
     tone, title, sentences = _verdict(agreement)
     lost = [_shown(write.value) for write in agreement.lost[-MOST_LOST:]]
@@ -46,6 +46,8 @@ def _verdict(agreement: Agreement) -> tuple[str, str, list[str]]:
     """Returns the tone, the title and the sentences."""
     if count := len(agreement.lost):
         title = "1 acknowledged write was lost" if count == 1 else f"{count} acknowledged writes were lost"
+        if agreement.may_be_more:
+            title = f"At least {title}"
         losers = " and ".join(_name(side) for side in sorted({write.side for write in agreement.lost}))
         return "fail", title, [f"Writes on {losers} have lost to one from a side that never read them."]
     if agreement.keeps_all:

@@ -37,7 +37,7 @@ function Answers({ side }) {
 
 /** @param {{survivor: string | null, lost: string[], moreLost: number}} props */
 const Agreed = ({ survivor, lost, moreLost }) => html`<dl class="side-values">
-  <div><dt>After the healing, all read</dt><dd><bdi class="value survivor">${survivor ?? "none"}</bdi></dd></div>
+  <div><dt>After the healing, each side read</dt><dd><bdi class="value survivor">${survivor ?? "none"}</bdi></dd></div>
   ${
     lost.length > 0 &&
     html`<div><dt>Lost${moreLost > 0 && `, besides ${moreLost} earlier`}</dt>

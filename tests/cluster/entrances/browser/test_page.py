@@ -19,7 +19,14 @@ EARLIER_LINK = (
     "HbL3NyY2L5hCVkLlRcWF4Fyp4p8FJ3_G4LuOnX3oMWz5i9Hy-Whnjz11j3pVQkzB9kh5682VXgG0SvgJbPSOjkqaQcdETEGqzgcqiAjL8ocBeund"
     "gHg0UGZg7AnjuktZGpRtVSmpW5SF6lpT080Nr43iRbsnTECHOq5sutKO38GDpm6xfAMzybC9"
 )
-"""The release 140a2955 made it, of a write, `time until`, a typed fault and a clicked one."""
+"""The release 140a2955 made it, of a write, `time until`, a typed fault and a clicked one, which starts the clients."""
+EARLIER_LINK_WITHOUT_CLIENTS = (
+    "eNqtks9uwyAMxl8FceklrYD8IYm0vUg1TTQxFQqBCMjaqsq7z1kvVbWulx2QjPXZv8-YK50n2u4_MqqNhUjb65JR46Y5Yby_0mRGoC3bsaqpRFEI"
+    "VpeM5Q2TGR2M62lLOz-OCqOMJjinNRFAJSA9TNZfRnCJnOBAtlszqiMQdzTujGITP2Py0wTYI4UZluwOJoWoC8E5r3jR1EI8h60lZHbJWLJ5IKov"
+    "Zaw6WCDvb4RvXjC5qLksyppxzpiU5R8DTv4EwWtNTj4MELbsRWvxvLU13YDVTq3K9YrmIyYOvr_gLqh3tNXKRlj-CRFTMAPcERAYfgITvcW9oWZU"
+    "MeFYHFXaB0zwSJffDOCvuRngjwaqjPbmCHF9rlxWuuMN6ELmZa_xQA6s6LSEugbeISaABRVXNi5ix27gUWE1X74Blt3Puw"
+)
+"""The same release made it of the same inputs, with the page's clients switched off."""
 
 
 @pytest.fixture
@@ -67,8 +74,15 @@ def test_one_undo_takes_back_one_command_or_click_and_no_file(tab):
 
 
 def test_a_link_of_an_earlier_release_leads_to_the_same_state(tab):
+    tab.ask("open", text=EARLIER_LINK_WITHOUT_CLIENTS)
+    assert tab.time()["digest"] == read_link(EARLIER_LINK_WITHOUT_CLIENTS).digest
+
+
+def test_a_link_of_an_earlier_release_whose_clients_had_another_pace_opens_with_a_warning(tab):
     tab.ask("open", text=EARLIER_LINK)
-    assert tab.time()["digest"] == read_link(EARLIER_LINK).digest
+    assert tab.time()["time"] == pytest.approx(read_link(EARLIER_LINK).time)
+    assert "It has not led to the same state" in tab.state["warning"]
+    assert tab.state["host/kubelet-0"]["state"] == "down"
 
 
 def test_a_command_that_is_typed_during_a_start_is_answered_after_it(tab):

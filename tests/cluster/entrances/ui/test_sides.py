@@ -1,10 +1,15 @@
 """What the page says of the values that clients write and read on the sides of a cut, and after its healing."""
 
+import json
+
 import pytest
 
 from cluster._entrances.ui.clients import value_of, writer_of
 from cluster._entrances.ui.ledger import LOCAL_READ, NO_ANSWER, READ, REFUSED, WRITE
 from cluster._entrances.ui.network import Fault
+from cluster._entrances.ui.replay import history_of
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.scenario import files
 from cluster._world.faults import Partition
 from tests.cluster.entrances.ui.test_picture import M0, M1, M2, W0, cluster
 
@@ -117,6 +122,7 @@ def test_a_healing_that_the_page_learns_of_late_does_not_make_raft_lose_a_write(
     story.read("a1", None, LOCAL_READ)
     story.write(M1, "b2")
     story.faults()
+    story.read("b2", "b2")
     story.read("b2", "b2", LOCAL_READ)
     assert story.shown("healed")["agreed"]["lost"] == []
 
@@ -130,7 +136,8 @@ def test_raft_loses_nothing_and_the_side_that_refused_is_named():
     story.read("a1", None, LOCAL_READ)
     assert story.shown("sides")[0]["answers"][WRITE] == {"outcome": "refused", "value": "never"}
     story.faults()
-    story.read("a1", "a1", LOCAL_READ)
+    story.read("a1", None, LOCAL_READ)  # its member has not caught up yet
+    story.read("a1", "a1")
     healed = story.shown("healed")
     assert healed["title"] == "No acknowledged write was lost"
     assert healed["text"] == "During the cut, the side of master-1 took no write: 1 refused, 1 without an answer."
@@ -142,3 +149,32 @@ def test_an_eventual_store_without_members_is_not_said_to_lack_a_majority():
         story.picture.host(2, f"store-{n}", f"master-{n}", "down")
     assert [side["title"] for side in story.shown("sides")] == ["No member answers: 0 of 3 members"] * 2
     assert story.shown("headline")["text"].endswith("No member of the store answers: nothing can be changed.")
+
+
+RUN = """
+capstan: 1
+name: cut
+cluster: {only: store, engine: eventual}
+workloads:
+- {type: register, clients: 3, at: masters, keys: 1}
+timeline:
+- wait: 1s
+- {isolate: master-1, for: 2s}
+- wait: 4s
+checks: [converged]
+"""
+
+
+@pytest.mark.slow
+def test_the_replay_of_a_run_shows_that_the_sides_disagree_and_what_was_lost():
+    run = simulate(files.parse(RUN, "cut.yaml"), 0)
+    history, cut = history_of(run), run.strikes[0]
+    during, after = ({k: json.loads(v) for k, v in history.at(cut.until + t).items()} for t in (-0.1, 1))
+    assert "The sides disagree" in during["headline"]["text"]
+    assert len({side["answers"][READ]["value"] for side in during["sides"]}) == 2
+    agreed = after["healed"]["agreed"]
+    site_of = {str(each.value): each.site for each in run.operations if each.kind == "write"}
+    assert site_of[agreed["survivor"]] == M1
+    assert agreed["lost"]
+    assert M1 not in [site_of.get(value) for value in agreed["lost"]]
+    assert after["healed"]["title"].startswith("At least")  # no read on master-1 came after the others' last writes
