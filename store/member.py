@@ -64,7 +64,7 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     with halt_on_disk_error(host, "refused-to-start"):
         storage, recovered = await Storage.open(host.disk, config.wal_segment_bytes)
         # Only the first boot may take the given logs: a member that has lost its disk must not pass for the old one.
-        if config.logs and host.boot == 1 and host.name in config.members and not recovered.hard.id:
+        if config.logs and host.boot == 1 and host.name in config.members and recovered._is_blank:
             recovered.hard, recovered.entries = first_state(config.logs, config.term, config.members, host.name)
             storage.append(recovered.hard, recovered.entries)
             await storage.sync()

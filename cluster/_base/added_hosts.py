@@ -7,13 +7,13 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from cluster._base.errors import UsageError
 
-HOSTS = "hosts"
+HOSTS: Final = "hosts"
 """The value of `only` for a cluster that has nothing but added hosts."""
-STORE = "store"
+STORE: Final = "store"
 """The value of `only` for a cluster that has the members of the store, and perhaps added hosts."""
 PRINTED = "printed"
 """The event of the journal that has the `text` of a `print` or of `logging` in the user's code."""

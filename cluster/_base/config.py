@@ -8,7 +8,7 @@ import typing
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any, Literal, TypeVar
 
 from cluster._base.added_hosts import HOSTS, STORE, AddedHosts
 from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE, AddressPlan
@@ -591,7 +591,7 @@ class ClusterSpec:
         return AddressPlan(self.subnet, self.pod_network == PRIVATE, self.member_ranges)
 
     @property
-    def only(self) -> str:
+    def only(self) -> Literal["", "store", "hosts"]:
         """STORE or HOSTS if the cluster consists of those alone, and so has no API. It is "" for a whole cluster."""
         if self.store_alone:
             return STORE

@@ -19,6 +19,7 @@ READ_BY = {
     "raft": {field.name for field in fields(Config)},
     REPAIRED_RAFTOS: {field.name for field in fields(RaftosConfig)},
     "etcd": set(ETCD_OPTIONS),
+    "eventual": {"show"},
 }
 """The options that the members of an engine read. Those of the other engines read none."""
 
