@@ -51,10 +51,15 @@ const Healed = ({ healed }) => html`<div class="side healed tone-${healed.tone}"
   <p>${healed.text}</p>
 </div>`;
 
-const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
+const namesOf = (side) =>
+  html`<p class="names">${name(listed(side.machines.length ? side.machines : side.members))}</p>`;
+
+const Summary = ({ side, alone }) => html`
   <h3>${sign(toneOf(side))} ${side.title}</h3>
-  ${!alone && html`<p class="names">${name(listed(side.machines.length ? side.machines : side.members))}</p>`}
-  ${hasAnswers(side) && html`<${Answers} side=${side} />`}
+  ${!alone && namesOf(side)}
+  ${hasAnswers(side) && html`<${Answers} side=${side} />`}`;
+
+const Details = ({ side }) => html`
   <p>${side.text} ${side.apart.length > 0 && html`<b>${side.apart.join(" ")}</b>`}</p>
   ${
     Object.keys(side.ledger).length > 0 &&
@@ -65,8 +70,21 @@ const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
       ${Object.values(OUTCOMES).map((tone, n) => html`<td class=${counts[n] ? `count-${tone}` : ""}>${counts[n]}</td>`)}</tr>`,
     )}
     </tbody></table>`
-  }
-</div>`;
+  }`;
+
+const Box = ({ side, children }) => html`<div class="side tone-${toneOf(side)}">${children}</div>`;
+
+const Side = ({ side, alone }) =>
+  html`<${Box} side=${side}><${Summary} side=${side} alone=${alone} /><${Details} side=${side} /><//>`;
+
+// The values of all sides come before any counts, so that they can be compared without scrolling.
+function AllSides({ sides }) {
+  const alone = sides.length === 1;
+  if (alone || !sides.some(hasAnswers)) return sides.map((side) => html`<${Side} side=${side} alone=${alone} />`);
+  return html`
+    ${sides.map((side) => html`<${Box} side=${side}><${Summary} side=${side} /><//>`)}
+    ${sides.map((side) => html`<${Box} side=${side}>${namesOf(side)}<${Details} side=${side} /><//>`)}`;
+}
 
 function noteOnClients(areOn) {
   if (!areOn) return "Clients write and read one key, from each master.";
@@ -82,7 +100,7 @@ export function Sides() {
   const title = sides.length > 1 ? "What each side can do" : "What the store's clients get";
   return html`<${Card} id="sides" title=${title} tools=${!model.past && !isMember() && button}>
     ${healed && html`<${Healed} healed=${healed} />`}
-    ${sides.map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}
+    <${AllSides} sides=${sides} />
     ${model.past?.run && sides.some(hasAnswers) && empty(html`The values are those of the key ${name(sides[0].key)}.`)}
     ${!model.past?.run && !isMember() && empty(noteOnClients(clients))}
   <//>`;
