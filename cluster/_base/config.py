@@ -529,9 +529,9 @@ class ClusterSpec:
             ),
             (not self.stores or self.engine == "raft", "stores", "none but with engine raft"),
             (
-                not self.store_options or self.engine in (*OWN_KEY_SPACE, "eventual") or self.runs_etcd,
+                self._takes_store_options,
                 "store_options",
-                "none but with engine raft, raftos or eventual, or with etcd and no URLs",
+                "none but with engine raft or raftos, or with etcd and no URLs; eventual has only show",
             ),
             (self.engine in ENGINES, "engine", f"one of {', '.join(ENGINES)}"),
             (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),
@@ -551,6 +551,12 @@ class ClusterSpec:
         self._check_nodes()
         for part in labs_in(self.replace):
             self._check_lab(part)
+
+    @property
+    def _takes_store_options(self) -> bool:
+        if self.engine == "eventual":
+            return self.store_options.keys() <= {"show"}
+        return not self.store_options or self.engine in OWN_KEY_SPACE or self.runs_etcd
 
     def _check_nodes(self) -> None:
         if self.master_nodes and (self.federation is not None or self.member_ranges or self.only):
