@@ -724,7 +724,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
     "cluster/_kubernetes/controllers/cloud": "manager",
     "cluster/_experiments/execution": "answers container_logs federation injector membership pod_answers cluster_setup "
-    "pod_clients "
+    "pod_clients chosen_requests "
     "cluster_hosts conditions context cordons final_state followed_object host_names known_secrets observer register "
     "runner timeline await_tracker named_faults host_notes rule_watch",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",

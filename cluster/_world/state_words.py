@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from cluster._world.shown_states import UP, State
+from cluster._world.shown_states import UP, Difference, State
 
 _WORD = re.compile(r"[^\W\d][\w.:/-]*")
 _MOST_NAMES, _MOST_ITEMS, _LONGEST_TEXT, _LONGEST_VALUE = 12, 5, 40, 100
@@ -19,6 +19,16 @@ def brief_state(state: State) -> str:
     if len(names) > _MOST_NAMES:
         words.append(f"({len(names) - _MOST_NAMES} more)")
     return " ".join(words if state[UP] else ["(down)", *words])
+
+
+def brief_difference(difference: Difference) -> str:
+    """Returns what a host does in one note of its state, such as `shows role=leader, and changes log`."""
+    values = [f"{name}={brief_value(value)}" for name, value in difference.get("set", {}).items()][:_MOST_NAMES]
+    edited = list(difference.get("edit", ()))[:_MOST_NAMES]
+    parts = [f"shows {' '.join(values)}"] if values else []
+    if edited:
+        parts.append(f"changes {', '.join(edited)}")
+    return ", and ".join(parts) or "shows its state"
 
 
 def brief_value(value: Any) -> str:

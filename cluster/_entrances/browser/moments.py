@@ -20,7 +20,7 @@ from cluster._base.errors import UsageError
 FORMAT = 1
 MOST_LETTERS, MOST_BYTES, MOST_INPUTS, MOST_FILES, MOST_SECONDS = 60_000, 300_000, 500, 10, 3600.0
 COMMAND, CLICK, FILE, INTERRUPT, LESSON = "command", "click", "file", "interrupt", "lesson"
-CLICKS = ("strike", "heal", "clients", "time")
+CLICKS = ("strike", "heal", "clients", "time", "choose")
 """The operations of the page that reach the cluster."""
 _FILE_NAME = re.compile(r"[A-Za-z0-9][\w-]{0,50}\.(yaml|yml|json|py)", re.ASCII)
 

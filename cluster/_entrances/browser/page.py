@@ -75,6 +75,7 @@ class Page:
             "interrupt": lambda body: self.player.submit(Input(0.0, INTERRUPT)),
             "file": self._save_file,
             "link": self._link,
+            "choose": self._choose,
         }
 
         async def send_text(text: str) -> None:
@@ -151,6 +152,12 @@ class Page:
             raise UsageError("this needs an installed Capstan, and a browser cannot do it")
         return await self.player.operations.reading[operation](body)
 
+    async def _choose(self, body: Body) -> dict[str, str]:
+        """The hosts' reaction is no part of the input, since a link may end before it is over."""
+        result: dict[str, str] = await self.player.submit(Input(0.0, CLICK, "choose", body={"text": body.text}))
+        await self.player.operations.changing["time"](Body(cluster=NAME, id="react"))
+        return result
+
     def _refuse_undoing_a_lesson(self) -> None:
         """The lesson would repeat its fault in the very instant to which the cluster returns."""
         if (lesson := self.player.lesson) is not None and not lesson.is_changed:
@@ -221,6 +228,11 @@ class Page:
             raise UsageError("`time step` still runs", remedy="wait for it, or type `time stop`")
         if words == ["time", "back"]:
             self._refuse_undoing_a_lesson()
+        if words[:2] == ["time", "choose"] and words[2:] and not any(word.startswith("-") for word in words):
+            self._write(f"{(await self._choose(Body(text=' '.join(words[2:]))))['text']}\n")
+            return 0
+        if words[:2] == ["time", "choose"] and not {"-h", "--help"} & {*words}:
+            raise UsageError("here it takes a choice and no options", remedy="such as `time choose kill: store-0`")
         if words[:2] == ["time", "step"]:
             return await self._step(words)
         if not prompt.is_input(words):

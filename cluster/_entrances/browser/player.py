@@ -292,7 +292,7 @@ class Player:
 
 
 def is_input_click(operation: str, verb: str) -> bool:
-    return operation in ("strike", "heal", "clients") or (operation, verb) == ("time", "until")
+    return operation in ("strike", "heal", "clients", "choose") or (operation, verb) == ("time", "until")
 
 
 def _changes_cluster(new: Input) -> bool:
@@ -300,7 +300,7 @@ def _changes_cluster(new: Input) -> bool:
     if new.kind == COMMAND:
         with suppress(UsageError, IndexError):
             return prompt.words_of(new.text)[0] not in looking
-    return new.kind == CLICK and new.name in ("strike", "heal")
+    return new.kind == CLICK and new.name in ("strike", "heal", "choose")
 
 
 def write_file(name: str, text: str) -> None:

@@ -1,4 +1,4 @@
-"""time: stops the time of a simulated cluster, sets its speed, steps it, and goes back."""
+"""time: stops the time of a simulated cluster, sets its speed, steps it, makes choices, and goes back."""
 
 from __future__ import annotations
 
@@ -41,6 +41,7 @@ def time_command() -> None:
     time stop                       stop it; looking at it then moves nothing
     time run 60                     let a minute pass in each second
     time step --kind 'raft.*vote*'  go to the next message of an election
+    time choose timeout: store-1    let a host's next timeout end now
     time back 30s                   go back, and choose otherwise"""
 
 
@@ -104,7 +105,9 @@ async def run_command(speed: str | None, cluster: str, output: str) -> int:
 @out.as_json
 @command
 async def step_command(to: str, kinds: str, hosts: str, cluster: str, output: str) -> int:
-    """Go to the next message that arrives, to the next decision, or on by a duration, and stop there."""
+    """Go to the next message that arrives, to the next decision, or on by a duration, and stop there.
+
+    A change of a shown state counts as a decision. If none comes, the time stays, and the exit status is 1."""
     async with _control(cluster) as control:
         patterns = (text.replace(",", " ").split() for text in (kinds, hosts))
         return _print(cluster, await control.step(to, *patterns), output)
@@ -133,15 +136,53 @@ async def until_command(condition: tuple[str, ...], within: str, cluster: str, o
         return _print(cluster, await control.state(), output)
 
 
+@time_command.command("choices")
+@click.option("--follow", type=click.IntRange(1), metavar="NUMBER", help="List the messages of this read or write.")
+@out.as_json
+@command
+async def choices_command(follow: int | None, cluster: str, output: str) -> int:
+    """List the messages under way, each host's next timeout, the choices in force, and your reads and writes."""
+    from cluster._entrances.cli import choices_text  # slow imports that a step does without
+    from cluster._library.simulation.choosing import Choosing
+
+    async with Session(cluster, observer=True, time="real") as session:
+        found = await Choosing(session).prospect(follow or 0)
+    if output == "json":
+        print(out.to_json(found))
+    else:
+        print(choices_text.of_request(found, follow) if follow else choices_text.of_prospect(found))
+    return 0
+
+
+@time_command.command("choose")
+@click.argument("choice", nargs=-1, required=True)
+@out.as_json
+@command
+async def choose_command(choice: tuple[str, ...], cluster: str, output: str) -> int:
+    """Make a choice now. CHOICE is an entry of a scenario's `choices`, without its `at`.
+
+    \b
+    time choose hold: messages
+    time choose deliver: raft.vote 1 from store-0 to store-1
+    time choose write: x=1, through: store-0
+
+    A stopped cluster then moves by up to 3 ms while its hosts react, but no other message arrives."""
+    from cluster._library.simulation.choosing import Choosing  # a slow import that a step does without
+
+    async with Session(cluster, observer=True, time="real") as session:
+        return _print(cluster, await Choosing(session).choose(" ".join(choice)), output)
+
+
 @time_command.command("back")
-@click.argument("duration", required=False)
+@click.argument("duration", required=False, metavar="[message|decision|DURATION]")
 @click.option("--at", "to", help="The time to go back to, such as 12.5s.")
 @out.as_json
 @command
 async def back_command(duration: str | None, to: str | None, cluster: str, output: str) -> int:
     """Go back by DURATION, or else to the moment before your latest command that has changed something, and stop there.
 
-    All that was done since then is undone. `time compare` and `time redo` still know it."""
+    With `message` or `decision`, it takes back one such step. All that was done since then is undone.
+    `time compare` and `time redo` still know it."""
     async with _control(cluster) as control:
         return _print(cluster, await control.back(duration, to), output)
 
@@ -170,7 +211,7 @@ async def redo_command(cluster: str, output: str) -> int:
 @out.as_json
 @command
 async def log_command(cluster: str, output: str) -> int:
-    """List the faults and writes of the cluster's users, with their times."""
+    """List the faults, writes and choices of the cluster's users, with their times."""
     async with _control(cluster) as control:
         actions = await control.actions()
     if output == "json":
@@ -189,7 +230,7 @@ async def log_command(cluster: str, output: str) -> int:
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 @command
 async def save_command(file: Path, cluster: str) -> int:
-    """Write the faults and writes so far into a new scenario FILE."""
+    """Write the faults, writes and choices so far into a new scenario FILE."""
     from cluster._library.private_files import write_unmasked  # a slow import that a step does without
 
     name = re.sub("[^a-z0-9]+", "-", file.stem.lower()).strip("-")[:60] or "my-scenario"

@@ -523,6 +523,13 @@ async def faults_command(output: str, cluster: str) -> None:
     for row in rows:
         _add_counts(row, evidence.get(row["id"], ()))
     print(out.to_json(rows) if output == "json" else _tables(rows, status["now"]) or "No faults in force.")
+    _mention_choices(session.folder, status)
+
+
+def _mention_choices(where: Path, status: Mapping[str, Any]) -> None:
+    if count := len(status.get("choices", ())):
+        listing = suggest(where, "time choices")
+        notice(f"note: {'a choice is' if count == 1 else f'{count} choices are'} in force, which {listing} lists")
 
 
 _COUNTED = {VolumeFault.TYPE: "call", ContainerClock.TYPE: "reading"}
@@ -623,6 +630,7 @@ async def heal_command(ids: tuple[str, ...], everything: bool, cluster: str) -> 
             for id in (each for each in by_fault(status["rules"]) if each in halved):
                 print(f"still in force: the rest of {id}; to end it, run {suggest(session.folder, f'heal {id}')}")
             _print_left(session.folder, status.get("held", ()))
+            _mention_choices(session.folder, status)
 
 
 def _print_left(where: Path, rows: Sequence[Row]) -> None:

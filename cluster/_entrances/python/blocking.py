@@ -213,6 +213,8 @@ class Cluster:
     stop_time = _blocking(AsyncCluster.stop_time)
     run_time = _blocking(AsyncCluster.run_time)
     step = _blocking(AsyncCluster.step)
+    choices = _blocking(AsyncCluster.choices)
+    choose = _blocking(AsyncCluster.choose)
     go_back = _blocking(AsyncCluster.go_back)
     redo = _blocking(AsyncCluster.redo)
     compare = _blocking(AsyncCluster.compare)

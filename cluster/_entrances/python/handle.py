@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from cluster._library.lifecycle import boot
     from cluster._library.notebook.glance import Glance
     from cluster._library.objects import access
+    from cluster._library.simulation.choosing import Choosing
     from cluster._library.simulation.control import TimeControl, TimeState
     from cluster._library.simulation.outcomes import Comparison
     from cluster._survive.command.answer import Survival
@@ -50,6 +51,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 _IN_REAL_TIME = (
     *("time_state", "stop_time", "run_time", "step", "go_back", "redo", "compare", "as_scenario"),
+    *("choose", "choices"),
     *("run", "survive", "load_image"),
 )
 """The first control the time, and the others have a connection of their own or need none."""
@@ -328,10 +330,30 @@ class AsyncCluster:
     async def step(self, to: float | str = "message", *, kind: str = "", component: str = "") -> TimeState:
         """Goes to the next "message" or "decision", or on by a duration, and stops there, as `capstan time step`."""
         patterns = (text.replace(",", " ").split() for text in (kind, component))
-        return await self._time_control().step(to, *patterns)
+        try:
+            return await self._time_control().step(to, *patterns)
+        except UsageError:  # a step that has found nothing has gone back
+            if not self._running.session.world.is_connected():
+                with suppress(UsageError):
+                    await self._reconnect()
+            raise
+
+    def _choosing(self) -> Choosing:
+        from cluster._library.simulation.choosing import Choosing
+
+        self._time_control()  # it raises UsageError for a cluster that cannot be stopped
+        return Choosing(self._running.session)
+
+    async def choices(self, *, follow: int = 0) -> dict[str, Any]:
+        """Returns the messages under way, the hosts' next timeouts and more, as `capstan time choices -o json`."""
+        return await self._choosing().prospect(follow)
+
+    async def choose(self, choice: str | Mapping[str, Any]) -> TimeState:
+        """Makes a choice such as "timeout: store-1" or {"write": "x=1", "through": "store-0"}, as `time choose`."""
+        return await self._choosing().choose(choice)
 
     async def go_back(self, by: float | str | None = None, *, to: float | str | None = None) -> TimeState:
-        """Goes back by a duration, to a value of `time()`, or else to before the latest change, and stops.
+        """Goes back by a duration, a "message" or a "decision", to a value of `time()`, or else before the last change.
 
         Faults that were in force then are so again, and those of this object end as they would have."""
         return await self._repeating(self._time_control().back(by, to))

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._entrances.ui.clicks import command_line
 from cluster._library.connection.running_cluster import run_until
 from cluster._library.connection.session import Session
-from cluster._library.simulation.control import FASTEST, STEP_LIMIT, TimeControl, TimeState
+from cluster._library.simulation.control import FASTEST, STEP_LIMIT, TimeControl, TimeState, with_events
+from cluster._library.simulation.server.steps import DECISIONS, MESSAGE, SENDING
+
+_PATIENCE = 20.0
+"""Seconds for which a step looks ahead while no timer of the map runs. A class waits for the answer."""
 
 
 def shown(state: TimeState, *, has_other: bool) -> dict[str, Any]:
@@ -18,9 +23,24 @@ def shown(state: TimeState, *, has_other: bool) -> dict[str, Any]:
     return {"now": state.time, "stopped": state.is_stopped, "speed": speed, "other": has_other}
 
 
-async def carry_out(session: Session, verb: str, text: str) -> dict[str, str]:
+def patience_for(timers: Iterable[Mapping[str, Any]], now: float) -> float:
+    """Returns how long a step may look for a decision: until after the last of these timers of the map."""
+    return min(STEP_LIMIT, math.ceil(max([0.0, *(timer["due"] - now for timer in timers)]) + _PATIENCE))
+
+
+async def _step_message(session: Session) -> TimeState:
+    """Lets the next message arrive, or else one be sent. It ends while the messages that follow are under way."""
+    control = TimeControl(session)
+    await control.stop()
+    messages = (await session.world.call("choices"))["messages"]
+    is_any_travelling = any(each["arrives"] is not None for each in messages)
+    state = await control.step(MESSAGE if is_any_travelling else SENDING, within=_PATIENCE)
+    return state if state.is_cut_short else with_events(await control.let_react(), *state.events[:1])
+
+
+async def carry_out(session: Session, verb: str, text: str, patience: float = STEP_LIMIT) -> dict[str, str]:
     """Does what `capstan time VERB TEXT` does. The page has a session of its own for this, since going back
-    ends a session."""
+    ends a session. A step looks for a decision for `patience` seconds."""
     control, words = TimeControl(session), [text] if text else []
     match verb:
         case "stop":
@@ -28,10 +48,14 @@ async def carry_out(session: Session, verb: str, text: str) -> dict[str, str]:
         case "run":
             state = await control.run(text or None)
         case "step":
-            state = await control.step(text)
+            state = await (_step_message(session) if text == MESSAGE else control.step(text, within=patience))
+        case "react":
+            state = await control.let_react()
         case "until":
             await run_until(session, text, STEP_LIMIT)
             state = await control.state()
+        case "back" if text in (MESSAGE, DECISIONS):
+            state = await control.back(text)
         case "back":
             state, words = await control.back(to=text or None), ["--at", text] if text else []
         case "redo":

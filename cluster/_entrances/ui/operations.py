@@ -22,6 +22,7 @@ from cluster._entrances.gym.catalogue import catalogue as gym_catalogue
 from cluster._entrances.gym.round import Answer
 from cluster._entrances.ui import cluster_time
 from cluster._entrances.ui.clicks import apply_entry
+from cluster._entrances.ui.clicks import command_line as clicks_command
 from cluster._entrances.ui.history import State, embedded, encode
 from cluster._entrances.ui.live import Live
 from cluster._experiments.scenario import files
@@ -99,6 +100,7 @@ class Operations:
             "run": self._run,
             "survive": self._survive,
             "time": self._control_time,
+            "choose": self._choose,
             "stop": lambda body: self.runs.stop(lambda job: job.id == body.id),
         }
 
@@ -242,9 +244,24 @@ class Operations:
             progress.interrupt(where)
         async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
             if body.id != "save":
-                return await cluster_time.carry_out(session, body.id, body.text)
+                return await cluster_time.carry_out(session, body.id, body.text, self._patience(body.cluster))
             text = await TimeControl(session).scenario(_checked_name(body.name))
         return _save_as_new(body.name, text, session.folder)
+
+    def _patience(self, cluster: str) -> float:
+        live = self.live(cluster)
+        timers = [value for key, value in live.picture.values.items() if key.startswith("timer/")]
+        return cluster_time.patience_for(timers, live.history.until)
+
+    async def _choose(self, body: Body) -> dict[str, str]:
+        """Makes the choice `text`. With `on`, the hosts of a stopped cluster then react to it."""
+        from cluster._library.simulation.choosing import Choosing
+
+        async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
+            sentence = await Choosing(session).make(body.text)
+            if body.on:
+                await TimeControl(session).let_react()
+            return {"text": sentence, "command": clicks_command(session.name, "time", "choose", *body.text.split())}
 
     async def _switch_clients(self, body: Body) -> None:
         self.live(body.cluster).connection.clients.switch(body.on)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.execution.chosen_requests import ChosenRequests
 from cluster._experiments.execution.evidence import proof_of
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.history.effects import Direction
@@ -35,7 +36,10 @@ class RunChoices:
         self._scenario, self._log = scenario, log
         self._numbers: dict[Made, int] = {}
         self.chooser.on_begin.append(self._add_fault)
-        self.chooser.on_end = self._end_fault
+        self.chooser.on_end.append(self._end_fault)
+        self.requests = ChosenRequests(world, lambda host: host.rpartition("-")[0] in scenario.shape.add)
+        self.requests.on_end = lambda request: self._note(request.choice, str(request))
+        self.chooser.on_request = self.requests.begin
 
     def heal(self) -> None:
         """Ends the choices. A run that has had its whole time is unknown if one of them did not fit."""
@@ -52,14 +56,15 @@ class RunChoices:
         """Records what the choices have hit that are still in force when a run ends early."""
         self.chooser.stop()
         for made in self.chooser.in_force:
-            self._record_hits(made)
+            if made in self._numbers:
+                self._record_hits(made)
 
     def _misfits(self) -> Iterator[tuple[Choice, str]]:
         made = {each.choice: each for each in self.chooser.made}
         for choice in self._scenario.choices:
             if choice not in made:
                 yield choice, f"`{choice.at}` never came, because {self._why_not(choice.at)} before the healing"
-            elif not made[choice].hits:
+            elif not made[choice].hits and not _may_meet_nothing(made[choice]):
                 yield choice, f"`{choice}` {_in_vain(choice)}"
 
     def _why_not(self, moment: Moment) -> str:
@@ -75,12 +80,18 @@ class RunChoices:
             words.append(f"to {moment.to}")
         return " ".join(words)
 
+    def _note(self, choice: Choice, text: str) -> None:
+        self._log.add_timeline_event(text, self._listed.get(choice, self._scenario.place))
+
     def _add_fault(self, made: Made) -> None:
         choice = made.choice
+        if choice.action in choices.NO_FAULTS:
+            self._note(choice, choice.sentence())
+            return
         directions = self._directions(choice)
         fault = InjectedFault(
             id="",  # the log numbers them
-            action="clockJump" if choice.action == choices.TIMEOUT else choice.action,
+            action=_action_in_timeline(choice),
             name=str(choice),
             place=self._listed.get(choice, self._scenario.place),
             since=self._log.now(),
@@ -94,8 +105,9 @@ class RunChoices:
         self._numbers[made] = self._log.add_fault(fault)
 
     def _end_fault(self, made: Made) -> None:
-        self._record_hits(made)
-        self._log.end_fault(self._numbers[made])
+        if made in self._numbers:
+            self._record_hits(made)
+            self._log.end_fault(self._numbers[made])
 
     def _record_hits(self, made: Made) -> None:
         choice, number = made.choice, self._numbers[made]
@@ -112,7 +124,7 @@ class RunChoices:
 
     def _targets(self, choice: Choice) -> tuple[str, ...]:
         if choice.is_of_one_message:
-            return choice.at.host, choice.at.to
+            return choice.message.host, choice.message.to
         if choice.messages is None:
             return choice.hosts
         named = (*choice.messages.senders, *choice.messages.receivers)
@@ -121,7 +133,7 @@ class RunChoices:
     def _directions(self, choice: Choice) -> tuple[Direction, ...]:
         everyone = tuple(self.chooser.world.hosts())
         if choice.is_of_one_message:
-            return (((choice.at.host,), (choice.at.to,)),)
+            return (((choice.message.host,), (choice.message.to,)),)
         if choice.messages is not None:
             return ((choice.messages.senders or everyone, choice.messages.receivers or everyone),)
         if choice.action != choices.ISOLATE:
@@ -130,10 +142,16 @@ class RunChoices:
         return (choice.hosts, others), (others, choice.hosts)
 
 
+def _action_in_timeline(choice: Choice) -> str:
+    if choice.action == choices.HOLD:
+        return choices.REORDER
+    return "clockJump" if choice.action == choices.TIMEOUT else choice.action
+
+
 def _arguments(choice: Choice) -> dict[str, Any]:
     """Returns the fields that the action of the same name in a timeline would have, with a sentence and its host."""
     arguments: dict[str, Any] = {"choice": choice.sentence(), "host": choice.at.host}
-    kind = choice.at.name if choice.is_of_one_message else choice.messages and choice.messages.kind
+    kind = choice.message.name if choice.is_of_one_message else choice.messages and choice.messages.kind
     if kind:
         arguments["kinds"] = [kind]
     if choice.action == choices.KILL:
@@ -141,7 +159,16 @@ def _arguments(choice: Choice) -> dict[str, Any]:
     return arguments
 
 
+def _may_meet_nothing(made: Made) -> bool:
+    """A user may cut a quiet host off and heal that again, or hold messages back only to look at them."""
+    return made.choice.holds_all or (made.choice.action == choices.ISOLATE and made.is_healed)
+
+
 def _in_vain(choice: Choice) -> str:
     if choice.action == choices.TIMEOUT:
         return "met no running host with a timer"
+    if choice.action in choices.OF_CLIENTS:
+        return "met neither a member of the store nor a host of yours"
+    if choice.action in (choices.START, choices.HEAL):
+        return "had nothing to end"
     return "met no running host" if choice.action in _STRUCK else "met no message"

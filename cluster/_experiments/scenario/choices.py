@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 
 from cluster._base import units
@@ -16,7 +17,12 @@ from cluster._world import choices
 from cluster._world.choices import Choice, Messages, Moment
 
 MOST_CHOICES = 1000
-_ACTIONS = (*choices.OF_MESSAGES, *choices.OF_HOSTS)
+_KEY = r"[\w./-]{1,60}"
+_REQUESTS = {
+    choices.READ: (re.compile(_KEY), "x"),
+    choices.WRITE: (re.compile(rf"{_KEY}=[^\x00-\x1f]{{1,200}}"), "x=1"),
+}
+_NOW = "0s"
 _EXAMPLE = "such as {kill: server-1, at: sync 3 of server-1, for: 50ms}"
 
 
@@ -48,22 +54,63 @@ def _choice(item: YamlPart) -> Choice:
     """Raises UsageError without a place."""
     if not item.is_mapping:
         raise UsageError(f"{item.describe_type()} where a mapping is meant", remedy=_EXAMPLE)
-    given = {name: _text(name, part) for name, part in item.fields().items()}
-    actions = [name for name in given if name in _ACTIONS]
+    return _choice_of({name: _text(name, part) for name, part in item.fields().items()})
+
+
+def made_now(given: Mapping[str, str]) -> Choice:
+    """Reads a choice for a running cluster, which gives it its moment. Raises UsageError without a place."""
+    if "at" in given:
+        raise UsageError("this choice is made now, and takes no `at`", remedy="step to the moment first")
+    for name in (name for name, text in given.items() if not text.strip(", ")):
+        raise UsageError(f"`{name}` is empty", remedy="such as `kill: server-1`")
+    return _choice_of({**given, "at": _NOW})
+
+
+def _choice_of(fields: Mapping[str, str]) -> Choice:
+    given = dict(fields)
+    actions = [name for name in given if name in choices.ACTIONS]
     if len(actions) != 1:
-        raise UsageError("a choice needs exactly one action", remedy=f"one of {', '.join(_ACTIONS)}")
+        raise UsageError("a choice needs exactly one action", remedy=f"one of {', '.join(choices.ACTIONS)}")
     action = actions[0]
     subject = given.pop(action)
-    if action in choices.OF_HOSTS:
-        hosts = tuple(dict.fromkeys(subject.replace(",", " ").split()))
-        choice = Choice(action, _moment(action, given), hosts=hosts)
-    elif isinstance(messages := choices.parse_messages(subject), Messages):
-        choice = Choice(action, _moment(action, given), messages=messages)
-    elif "at" in given:
-        raise UsageError("a single message is its own moment", remedy="leave out `at`")
+    if action in choices.OF_CLIENTS:
+        choice = _of_client(action, subject, given)
+    elif action == choices.HEAL and subject == choices.EVERYTHING:
+        choice = Choice(action, _moment(action, given))
+    elif _takes_hosts(action, subject):
+        choice = Choice(action, _moment(action, given), hosts=tuple(dict.fromkeys(subject.replace(",", " ").split())))
     else:
-        choice = Choice(action, messages)
+        choice = _of_messages(action, choices.parse_messages(subject), given)
     return _with_options(choice, {name: text for name, text in given.items() if name != "at"})
+
+
+def _takes_hosts(action: str, subject: str) -> bool:
+    if action == choices.HEAL:
+        return not choices.is_of_messages(subject)
+    return action in (*choices.OF_HOSTS, choices.START)
+
+
+def _of_messages(action: str, messages: Messages | Moment, given: Mapping[str, str]) -> Choice:
+    if isinstance(messages, Messages):
+        return Choice(action, _moment(action, given), messages=messages)
+    if action == choices.HEAL:
+        raise UsageError("a single message cannot be healed", remedy=f"write `deliver: {messages}`")
+    if "at" not in given and action != choices.DELIVER:
+        return Choice(action, messages)
+    if action in (choices.DELAY, choices.REORDER):
+        remedy = "write `hold` for a message that is under way; in a scenario, a message without `at` is its own moment"
+        raise UsageError(f"`{action}` takes a single message only when that is sent", remedy=remedy)
+    return Choice(action, _moment(action, given), under_way=messages)
+
+
+def _of_client(action: str, request: str, given: Mapping[str, str]) -> Choice:
+    form, example = _REQUESTS[action]
+    if not form.fullmatch(request):
+        remedy = f"such as `{action}: {example}`; a key is a word of up to 60 letters, and a value has up to 200"
+        raise UsageError(f"a client cannot {action} {request!r:.80}", remedy=remedy)
+    if len(given.get("through", "").replace(",", " ").split()) != 1:
+        raise UsageError(f"a {action} goes through one host", remedy="name it, as in `through: store-0`")
+    return Choice(action, _moment(action, given), hosts=(given["through"].strip(", "),), request=request)
 
 
 def _text(name: str, part: YamlPart) -> str:
@@ -90,6 +137,9 @@ def _with_options(choice: Choice, given: Mapping[str, str]) -> Choice:
     disk = given.get("disk", choice.disk)
     if disk not in choices.UNSYNCED_AFTER:
         raise UsageError(f"{disk!r} is not possible as `disk`", remedy=suggest(disk, choices.UNSYNCED_AFTER))
+    if given.get("stale", "true").lower() not in ("true", "false"):
+        raise UsageError(f"{given['stale']!r:.40} is not possible as `stale`", remedy="true or false")
+    choice = choice._replace(may_be_stale=given.get("stale", "").lower() == "true")
     length = given.get("for", given.get("by"))
     if length is None:
         return choice._replace(disk=disk, seconds=0.0 if choice.action == choices.TIMEOUT else choice.seconds)
@@ -104,7 +154,9 @@ def _options_of(choice: Choice) -> tuple[str, ...]:
         return ("by",)
     if choice.action == choices.KILL:
         return ("for", "disk")
-    return () if choice.action == choices.LOSS and choice.is_of_one_message else ("for",)
+    if choice.action in choices.OF_CLIENTS:
+        return ("through", "stale") if choice.action == choices.READ else ("through",)
+    return () if choice.is_instant else ("for",)
 
 
 def _check_hosts(choice: Choice, shape: ClusterShape) -> None:

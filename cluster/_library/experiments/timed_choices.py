@@ -27,6 +27,9 @@ _NOTE = "each choice is a fault at its simulated time, which real processes may 
 
 def as_timeline(scenario: Scenario, seed: int) -> Scenario:
     """Returns a scenario without choices, whose `text` is its file. Raises UsageError if the choices do not fit."""
+    for choice, place in zip(scenario.choices, scenario.choice_places, strict=False):
+        if choice.action in (choices.HOLD, *choices.NO_FAULTS):
+            raise UsageError(f"real processes have nothing like `{choice.action}`", place=place, remedy="--world sim")
     run = simulate(scenario, seed)
     began = run.meta.phases.get("timeline", (0.0, 0.0))[0]
     faults = {fault.name: fault for fault in run.strikes}

@@ -21,6 +21,7 @@ from cluster._library.connection.context import LiveContext
 from cluster._library.connection.session import Session, hides_faults
 from cluster._library.injection.fault_list import Row, spec_of
 from cluster._library.simulation.noting import note_boot
+from cluster._world.choices import HEAL, TIME, Choice, Moment
 from cluster._world.held_faults.listing import by_fault, faults_in
 from cluster._world.interface import World
 
@@ -127,6 +128,7 @@ async def heal_everything(cluster: Session | World) -> Sequence[str]:
     A fault that cannot be ended does not keep the others in force. Its error is raised at the end."""
     refuse_in_gym(cluster)
     world, errors = _world_of(cluster), list[Exception]()
+    chosen = await heal_choices(world)
     status, hosts = await world.call("status"), await world.host_statuses()
 
     async def attempt(work: Awaitable[object]) -> None:
@@ -150,4 +152,12 @@ async def heal_everything(cluster: Session | World) -> Sequence[str]:
         await attempt(heal_row(cluster, row))
     if errors:
         raise errors[0]
-    return [*by_fault(rows), *ended]
+    return [*chosen, *by_fault(rows), *ended]
+
+
+async def heal_choices(world: World) -> list[str]:
+    """Ends the choices that are in force in a simulated cluster, and returns their IDs."""
+    ids = [each["id"] for each in (await world.call("status")).get("choices", ())]
+    if ids:
+        await world.call("choose", choice=Choice(HEAL, Moment(TIME)))
+    return ids

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._experiments.history.secret_places import PublicText
+from cluster._world.choices import CHOSEN_CLIENT
 from cluster._world.rpc_batching import BATCH_SUFFIX, REPLY_SUFFIX
 from cluster._world.stream import ITEM, ITEMS
 from cluster._world.wire import WireError, unpack
@@ -155,7 +156,10 @@ def _entry(term: int, kind: int, data: bytes) -> dict[str, Any]:
 def _operation(code: int, *row: Any) -> dict[str, Any]:
     """An operation in the log is its request, with the client in the place of the term."""
     kind = _WRITES[code]
-    return {"op": kind, **_named(FIELDS[kind].replace("term", "client", 1), list(row))}
+    fields = _named(FIELDS[kind].replace("term", "client", 1), list(row))
+    if str(fields["client"]).startswith(CHOSEN_CLIENT) and isinstance(fields.get("value"), bytes):
+        fields["value"] = fields["value"].decode(errors="replace")  # a user has typed it, to follow it
+    return {"op": kind, **fields}
 
 
 def _step(forms: Mapping[int, tuple[str, str]], code: int, *row: Any) -> dict[str, Any]:

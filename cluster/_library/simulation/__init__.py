@@ -17,6 +17,8 @@ an experiment gives the same result at any speed. A stopped cluster moves only w
     server          that process
     client          what a program that uses the cluster holds
     control.py      stops the time, steps, and goes back: for the command, the page and Python
+    choosing.py     makes a user's choices, and shows what can be chosen
+    playing.py      lets the cluster play a scenario
     actions.py      what its users have done
     noting.py       adds the library's faults and changes to those actions
     writes.py       describes a user's write as such an action
@@ -26,6 +28,7 @@ These write the actions as a scenario:
 
     scenario.py         writes its text
     saved_timeline.py   orders the actions into its entries, and lists what is left out
+    saved_choices.py    keeps the choices that a run can repeat
     saved_objects.py    follows the objects that those entries write
     saved_machines.py   follows the workers and members that they add and remove
     entries.py          describes a step that was carried out as an entry that does the same

@@ -14,6 +14,7 @@ from cluster._base.printable import printable
 from cluster._library.simulation import input_log
 from cluster._library.simulation.commands import Cut
 from cluster._library.simulation.files import INPUTS, seconds_text
+from cluster._world.choices import Choice
 from cluster._world.journal import Record
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import FAULTS, FILE_BYTES, hosts_in, read_latest
@@ -28,7 +29,7 @@ class Action:
 
     `names` are the hosts and machines that it has struck, added or removed. `overrules` has the IDs of the faults that
     it has ended, and `partly_ended` says that only some of its own `ids` are over. The log gives it two numbers: the
-    `position` of its note, and that of its `command`, counted from 1."""
+    `position` of its note, and that of its `command`, counted from 1. One that `is_choice` has no entry."""
 
     since: float
     began: float
@@ -44,6 +45,7 @@ class Action:
     partly_ended: bool = False
     position: int = 0
     command: int = 0
+    is_choice: bool = False
 
     def __str__(self) -> str:
         end = "" if self.ended is None else f", until {seconds_text(self.ended)}"
@@ -56,10 +58,17 @@ def actions_in(where: Path) -> list[Action]:
     ends = _with_ends_of_spent_rules(ends, notes)
     numbers: dict[object, int] = {}
     actions = []
-    for position, entry in input_log.with_operation(where / INPUTS, "action"):
+    for position, entry in input_log.with_operation(where / INPUTS, "action", input_log.CHOOSE):
         command = numbers.setdefault(entry.message.get("command", position), len(numbers) + 1)
-        actions.append(_with_end(Action(**entry.message["action"], position=position, command=command), ends))
+        actions.append(_with_end(Action(**_fields(entry), position=position, command=command), ends))
     return sorted(actions, key=lambda action: action.since)
+
+
+def _fields(entry: input_log.Input) -> Mapping[str, Any]:
+    if entry.message["op"] != input_log.CHOOSE:
+        return dict(entry.message["action"])
+    text = Choice.from_row(entry.message["choice"]).sentence()
+    return {"since": entry.time, "began": entry.time, "text": text, "is_choice": True}
 
 
 def _with_ends_of_spent_rules(ends: Mapping[str, float], notes: Sequence[Record]) -> dict[str, float]:

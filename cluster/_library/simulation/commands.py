@@ -21,7 +21,8 @@ from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from cluster._library.simulation.input_log import MARK, Input
+from cluster._library.simulation.input_log import CHOOSE, MARK, Input
+from cluster._world.choices import Choice
 from cluster._world.rpc_batching import BATCH_SUFFIX
 
 NO_COMMAND = ""
@@ -127,6 +128,8 @@ def cut_after(inputs: Iterable[Input], time: float) -> Cut:
     for position, entry in enumerate(inputs, 1):
         if entry.time > time + _ROUNDING:
             break
+        if _chooses_after(entry, time):
+            return Cut(cut.position, entry.time)
         cut = Cut(position, max(time, entry.time))
     return cut
 
@@ -139,9 +142,16 @@ def cut_before(inputs: Iterable[Input], time: float) -> Cut:
     for position, entry in enumerate(inputs, 1):
         if entry.time >= time + _SHOWN:
             break
+        if _chooses_after(entry, time):
+            return Cut(cut.position, min(cut.time, entry.time))
         if entry.time == 0 or entry.time < time - _ROUNDING or has_begun_before(entry, time):
             cut = Cut(position, max(time, entry.time))
     return cut
+
+
+def _chooses_after(entry: Input, time: float) -> bool:
+    """A choice is made a little later than its input has come."""
+    return entry.message["op"] == CHOOSE and Choice.from_row(entry.message["choice"]).at.seconds + 1e-7 > time
 
 
 def has_begun_before(entry: Input, time: float) -> bool:

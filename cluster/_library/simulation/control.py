@@ -15,7 +15,7 @@ from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
 from cluster._base.printable import printable
 from cluster._base.units import parse_duration
-from cluster._library.connection.session import Session, suggest
+from cluster._library.connection.session import Session, hides_faults, suggest
 from cluster._library.messages.gym_rules import refuse_in_round
 from cluster._library.notices import notice
 from cluster._library.simulation import input_log, progress
@@ -30,10 +30,13 @@ from cluster._library.simulation.actions import (
 from cluster._library.simulation.client.world import SimulatedWorld
 from cluster._library.simulation.commands import Command, Cut, cut_after, cut_before, latest_commands
 from cluster._library.simulation.files import INPUTS, seconds_text
-from cluster._library.simulation.server.steps import DECISIONS, MESSAGE, SECONDS
-from cluster._world.journal import DELIVER, Record
+from cluster._library.simulation.server.steps import DECISIONS, MESSAGE, REACTION, SECONDS, SENDING
+from cluster._world.choices import Choice
+from cluster._world.journal import DELIVER, SEND, Record
 from cluster._world.journal_text import describe
 from cluster._world.message_filter import MessageFilter
+from cluster._world.shown_states import STATE
+from cluster._world.state_words import brief_difference
 
 if TYPE_CHECKING:
     from cluster._library.simulation.outcomes import Comparison, Outcome
@@ -41,6 +44,8 @@ if TYPE_CHECKING:
 SLOWEST, FASTEST = 0.001, "max"
 STEP_LIMIT = 600.0
 """Simulated seconds after which a step gives up."""
+_REACTION = 0.003
+"""Seconds for which the hosts may react to a choice. A few syncs fit into them."""
 Duration = float | str
 
 
@@ -66,6 +71,10 @@ class TimeState:
             return f"stopped at {seconds_text(self.time)}"
         pace = {1: "in real time", math.inf: "as fast as it goes"}.get(self.speed, f"at {self.speed:g} times real time")
         return f"running {pace}, now at {seconds_text(self.time)}"
+
+
+def with_events(state: TimeState, *events: str) -> TimeState:
+    return replace(state, events=(*events, *state.events))
 
 
 def state_of(data: Mapping[str, Any], events: Sequence[str] = ()) -> TimeState:
@@ -110,8 +119,22 @@ def read_speed(speed: Duration, place: str) -> float:
 
 
 def _event_text(record: Record) -> str:
-    what = f"gets {record[5]} from {record[6]}" if record[4] == DELIVER else describe(record[4], record[5])
+    if record[4] in (DELIVER, SEND):
+        what = f"gets {record[5]} from {record[6]}" if record[4] == DELIVER else f"sends {record[5]} to {record[6]}"
+    elif record[4] == STATE:
+        what = brief_difference(record[5])
+    else:
+        what = describe(record[4], record[5])
     return printable(f"{record[0]:.6f} s  {record[2]} {what}")
+
+
+def _said_since(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
+    """Returns a line for each sentence of a played scenario that has come between two answers to `choices`."""
+    earlier, play = before["play"], after["play"]
+    lines = [f"{each['time']:.6f} s  {each['text']}" for each in play["said"][len(earlier["said"]) :]]
+    if play["problem"] != earlier["problem"]:
+        lines.append(f"the scenario has ended: {play['problem']}")
+    return list(map(printable, lines))
 
 
 def _ends_since(began: float, hosts: Mapping[str, Any]) -> list[str]:
@@ -146,10 +169,19 @@ class TimeControl:
         """Lets the time run at `speed`, or else at the speed that it had."""
         return state_of(await self._world.call("run", speed=None if speed is None else read_speed(speed, "speed")))
 
-    async def step(self, to: Duration = MESSAGE, kinds: Sequence[str] = (), hosts: Sequence[str] = ()) -> TimeState:
-        """Stops the cluster, and moves it to the next message or decision, or by a duration."""
-        is_sought = to in (MESSAGE, DECISIONS)
-        seconds = STEP_LIMIT if is_sought else _step_seconds(to)
+    async def step(
+        self,
+        to: Duration = MESSAGE,
+        kinds: Sequence[str] = (),
+        hosts: Sequence[str] = (),
+        *,
+        within: float = STEP_LIMIT,
+    ) -> TimeState:
+        """Stops the cluster, and moves it to the next message or decision, or by a duration.
+
+        If none comes `within` so many seconds, it goes back to where it began, and raises UsageError."""
+        is_sought = to in (MESSAGE, DECISIONS, SENDING)
+        seconds = within if is_sought else _step_seconds(to)
         if (kinds and to != MESSAGE) or (hosts and not is_sought):
             remedy = "a kind goes with `message`, and a host with `message` or `decision`"
             raise UsageError(f"a step of {to} cannot choose that", place="step", remedy=remedy)
@@ -158,20 +190,44 @@ class TimeControl:
             if not any(map(MessageFilter([pattern]).has_host, known)):
                 raise UsageError(f"there is no host {pattern!r}", place="step", remedy=f"one of {listed(list(known))}")
         began = (await self.stop()).time
+        before = await self._world.call("choices")
+        if to == MESSAGE:
+            self._refuse_if_all_are_held(before)
         fields = {"to": to if is_sought else SECONDS, "seconds": seconds, "kinds": list(kinds), "hosts": list(hosts)}
         found = await self._world.call("step", **fields)
         shown = self._without_secrets(found) if found and to == DECISIONS else found or ()
         ends = _ends_since(began, await self._world.call("hosts"))
-        state = state_of(await self.facts(), [*ends, *map(_event_text, shown)])
+        said = _said_since(before, await self._world.call("choices")) if before["play"] else []
+        state = state_of(await self.facts(), [*ends, *map(_event_text, shown), *said])
+        if said:
+            return state
         if found is None:
             return _with_problems(replace(state, is_cut_short=True), "another command has ended this step early")
         if not found and state.time < began + seconds:  # the simulation has failed, which the problem says
             return replace(state, is_cut_short=True)
         if is_sought and not found:
-            remedy = f"{suggest(self._where, f'time back {seconds:g}s')} returns to where the step began"
-            text = "; ".join((f"no such {to} has come within {seconds:g} s", *ends[:1]))
-            raise UsageError(text, place="step", remedy=remedy, status=1)
+            raise await self._return_to(began, "; ".join((f"no such {to} comes within {seconds:g} s", *ends[:1])))
         return state
+
+    def _refuse_if_all_are_held(self, prospect: Mapping[str, Any]) -> None:
+        holds_all = any(Choice.from_row(each["choice"]).holds_all for each in prospect["inForce"])
+        if holds_all and all(each["arrives"] is None for each in prospect["messages"]):
+            remedy = f"{suggest(self._where, 'time choose deliver: messages')} delivers those that wait"
+            raise UsageError("no message can arrive, since all are held back", place="step", remedy=remedy, status=1)
+
+    async def _return_to(self, time: float, why: str) -> UsageError:
+        """Takes back a step that has found nothing, and returns its error. A round of the gym cannot go back."""
+        if hides_faults(self._where):
+            return UsageError(why, place="step", status=1)
+        cut = cut_after(input_log.read(self._where / INPUTS), time)
+        await self._repeat("back", to=cut.time, position=cut.position, undoes=False)
+        return UsageError(f"{why}, so the time stays at {seconds_text(time)}", status=1)
+
+    async def let_react(self) -> TimeState:
+        """Lets the hosts of a stopped cluster finish what they have just begun, until a message would arrive."""
+        if (await self.state()).is_stopped:
+            await self._world.call("step", to=REACTION, seconds=_REACTION, kinds=[], hosts=[])
+        return await self.state()
 
     def _without_secrets(self, decisions: Sequence[Record]) -> list[Record]:
         from cluster._library.explanation.stored_secrets import secrets_in_folder  # other steps do without this import
@@ -199,7 +255,9 @@ class TimeControl:
             return actions_in(self._where)
 
     async def back(self, by: Duration | None = None, to: Duration | None = None) -> TimeState:
-        """Returns to an earlier time, or else to the moment before the latest command. The cluster is then stopped."""
+        """Returns to an earlier time, or else to the moment before the latest command. The cluster is then stopped.
+
+        `by` is a duration, or one step to a message or a decision."""
         from cluster._library.simulation.outcomes import first_lines
 
         refuse_in_round(self._world.layout, "earlier times")
@@ -229,6 +287,11 @@ class TimeControl:
             raise UsageError("both a duration and a time are given", place="back", remedy="leave one of them out")
         if by is None and to is None:
             return None
+        if by in (MESSAGE, DECISIONS):
+            await self.stop()
+            if (before := await self._world.call("time-before", to=by)) is None:
+                raise UsageError(f"no earlier {by} is known, so the time stays", status=1)
+            return float(before)
         now = (await self.state()).time
         time = parse_duration(to, place="time") if to is not None else now - parse_duration(by or 0, place="back")
         if not -0.001 < time <= now:
@@ -343,14 +406,19 @@ class TimeControl:
         return Comparison(parting.time, other, await self._present_outcome(parting))
 
     async def scenario(self, name: str, folder: Path = Path()) -> str:
-        """Returns the text of a scenario with the faults and writes so far, for a file in that folder."""
-        from cluster._library.simulation.scenario import scenario_text
+        """Returns the text of a scenario with the faults, writes and choices so far, for a file in that folder."""
+        from cluster._library.simulation.scenario import played_text, scenario_text
 
-        actions, state = await self.actions(), await self.state()
+        actions, state = [each for each in await self.actions() if not each.is_choice], await self.state()
+        prospect = await self._world.call("choices", made=True)
+        made = list(map(Choice.from_row, prospect["made"]))
         async with self._reading_files():
+            if prospect["play"] is not None:
+                _, begun = next(input_log.with_operation(self._where / INPUTS, input_log.PLAY))
+                return played_text(name, begun.message, prospect["play"], made, actions, state.time, folder)
             leader = store_leader_at(self._where, actions[0].since) if actions else ""
             spec = first_spec(self._where)
-        return scenario_text(name, spec, state.seed, actions, state.time, leader, folder)
+        return scenario_text(name, spec, state.seed, actions, state.time, leader, folder, made)
 
 
 def _step_seconds(duration: Duration) -> float:

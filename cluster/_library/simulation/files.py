@@ -33,7 +33,7 @@ class Settings:
     """How a simulated cluster was started.
 
     `keepalive` is that of the cluster's streams, and `run_command` is `capstan time run` as its user types that.
-    `group` is the ID of the group that all its processes are in."""
+    `group` is the ID of the group that all its processes are in. One that `plays` gets its hosts from a scenario."""
 
     seed: int
     keepalive: float
@@ -41,6 +41,7 @@ class Settings:
     log_level: str = "info"
     endpoints: tuple[Endpoint, ...] = ()
     group: int = 0
+    plays: bool = False
 
 
 def seconds_text(time: float) -> str:

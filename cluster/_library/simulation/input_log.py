@@ -11,6 +11,8 @@ from cluster._world.wire import pack, unpack
 
 MARK = "mark"
 """The operation of an input that does nothing, and is only logged for its digest."""
+CHOOSE, PLAY = "choose", "play"
+"""The operations that make a choice, and that begin a scenario."""
 _CHUNK = 1 << 20
 
 
@@ -35,11 +37,11 @@ def read(path: Path, offset: int = 0) -> Iterator[Input]:
     return (Input(*unpack(payload)) for payload in _payloads(path, offset))
 
 
-def with_operation(path: Path, op: str, offset: int = 0) -> Iterator[tuple[int, Input]]:
-    """Yields the inputs of one operation, each with the number of inputs before it. Most others are not decoded."""
-    sought = pack("op") + pack(op)
+def with_operation(path: Path, *ops: str, offset: int = 0) -> Iterator[tuple[int, Input]]:
+    """Yields the inputs of these operations, each with the number of inputs before it. Most others are not decoded."""
+    sought = [pack("op") + pack(op) for op in ops]
     for position, payload in enumerate(_payloads(path, offset)):
-        if sought in payload and (entry := Input(*unpack(payload))).message["op"] == op:
+        if any(map(payload.__contains__, sought)) and (entry := Input(*unpack(payload))).message["op"] in ops:
             yield position, entry
 
 

@@ -33,11 +33,11 @@ _PATIENCE = 2.0
 """Seconds for which `down` waits before it kills. A repetition answers nothing until it is over."""
 
 
-def mark_folder(layout: Layout, spec: ClusterSpec, seed: int, log_level: str) -> Settings:
+def mark_folder(layout: Layout, spec: ClusterSpec, seed: int, log_level: str, plays: bool = False) -> Settings:
     """Makes the folders. The mark comes first, so that nothing in them is ever taken for stored data."""
     servers = {BALANCER: "", **dict(zip(masters(spec), apiservers(spec), strict=True))} if spec.masters else {}
     endpoints = tuple(Endpoint(*api_endpoint(spec.subnet, machine), name) for machine, name in servers.items())
-    settings = Settings(seed, spec.timing.watch_keepalive, _run_command(layout), log_level, endpoints)
+    settings = Settings(seed, spec.timing.watch_keepalive, _run_command(layout), log_level, endpoints, plays=plays)
     replace_file(layout.root / SETTINGS, json.dumps(asdict(settings)).encode())
     layout.prepare()
     layout.reasons.mkdir(exist_ok=True)

@@ -12,7 +12,7 @@ from typing import Any
 
 import yaml
 
-from cluster._base.added_hosts import AddedHosts
+from cluster._base.added_hosts import HOSTS, AddedHosts
 from cluster._base.config import ClusterSpec
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import UsageError
@@ -22,31 +22,43 @@ from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import reader, writer
 from cluster._experiments.scenario.model import ClusterShape, Scenario
 from cluster._experiments.scenario.sections import FORMAT
+from cluster._library.simulation import saved_choices
 from cluster._library.simulation.actions import Action
 from cluster._library.simulation.saved_timeline import SHORTEST, SavedTimeline, saved_timeline
+from cluster._world.choices import Choice
 
 _MOST_NAMED = 10
 """The error names so many actions if none can be repeated. A file names all that it leaves out."""
 
 
 def scenario_text(
-    name: str, spec: ClusterSpec, seed: int, actions: Sequence[Action], now: float, leader: str, folder: Path
+    name: str,
+    spec: ClusterSpec,
+    seed: int,
+    actions: Sequence[Action],
+    now: float,
+    leader: str,
+    folder: Path,
+    made: Sequence[Choice] = (),
 ) -> str:
     """Returns the text of a scenario that repeats the actions. The comment at its top names those that it leaves out.
 
-    `leader` led the store before the first action. Raises UsageError if a timeline can do none of the actions."""
+    `leader` led the store before the first action. Raises UsageError if a timeline can do none of the actions,
+    and no choice was `made` that can be repeated."""
+    choices, lost_choices = saved_choices.repeatable(made, is_exact=bool(spec.only))
 
     def document(saved: SavedTimeline) -> dict[str, Any]:
         timeline = list(saved.entries)
-        if leader and saved.names_masters and spec.engine == "raft" and spec.masters >= 3:
+        if leader and saved.names_masters and not spec.only and spec.engine == "raft" and spec.masters >= 3:
             timeline.insert(0, {"moveLeader": leader, "at": "0s", "mayMiss": True})  # a new cluster may elect another
         return {
             "capstan": FORMAT,
             "name": name,
-            "title": f"From a simulated cluster: {printable(saved.latest)[:200]}",
+            "title": f"From a simulated cluster: {printable(saved.latest or made[-1].sentence())[:200]}",
             "seed": seed,
             **({"cluster": cluster} if (cluster := _cluster(spec)) else {}),
-            "timeline": timeline,
+            **({"timeline": timeline} if timeline else {}),
+            **({"choices": [choice.to_data() for choice in choices]} if choices else {}),
             "duration": format_duration(math.ceil(max(now, saved.end) + SHORTEST)),
             "checks": ["faults-hit"],
         }
@@ -66,7 +78,8 @@ def scenario_text(
         first = bisect_left(range(len(actions)), True, key=lambda last: is_refused(actions[: last + 1]))
         actions[first] = replace(actions[first], entry=None, ends=False)
     saved = saved_timeline(actions, spec)
-    if not saved.entries:
+    saved.left_out += lost_choices
+    if not saved.entries and not choices:
         raise _nothing_to_save(saved.left_out)
     data = document(saved)
     if spec.added:
@@ -74,6 +87,23 @@ def scenario_text(
             replace(spec, added={kind: _seen_from(folder, each) for kind, each in spec.added.items()})
         )
     return _note(saved.left_out) + _dump(data)
+
+
+def played_text(
+    name: str,
+    request: Mapping[str, Any],
+    play: Mapping[str, Any],
+    made: Sequence[Choice],
+    actions: Sequence[Action],
+    now: float,
+    folder: Path,
+) -> str:
+    """Returns the text of the scenario that a cluster plays, with the user's choices. Other actions are left out."""
+    healed_at = math.inf if play["healedAt"] is None else play["healedAt"]
+    late = [choice for choice in made if choice.at.seconds > healed_at]
+    document = saved_choices.played_document(request, play, [each for each in made if each not in late], now, folder)
+    left_out = [*(action.text for action in actions), *(f"{each.sentence()}, after the healing" for each in late)]
+    return _note(left_out) + _dump({**document, "name": name})
 
 
 def _nothing_to_save(left_out: Sequence[str]) -> UsageError:
@@ -85,7 +115,13 @@ def _nothing_to_save(left_out: Sequence[str]) -> UsageError:
 
 
 def _dump(data: Mapping[str, Any]) -> str:
-    return yaml.dump(data, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=110)
+    """Gives each choice one line."""
+    whole = {name: value for name, value in data.items() if name != "choices"}
+    text: str = yaml.dump(whole, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=110)
+    if not data.get("choices"):
+        return text
+    listed = {"choices": data["choices"]}
+    return text + str(yaml.safe_dump(listed, sort_keys=False, allow_unicode=True, width=4000, default_flow_style=None))
 
 
 def _seen_from(folder: Path, hosts: AddedHosts) -> AddedHosts:
@@ -94,8 +130,11 @@ def _seen_from(folder: Path, hosts: AddedHosts) -> AddedHosts:
 
 
 def _cluster(spec: ClusterSpec) -> dict[str, Any]:
-    if spec.only:
-        shape = ClusterShape("hosts", add=spec.added)
+    if spec.only == HOSTS:
+        shape = ClusterShape(HOSTS, add=spec.added)
+    elif spec.only:
+        shape = ClusterShape(spec.only, spec.masters, profile=spec.profile, engine=spec.engine, timers=spec.timers)
+        shape = replace(shape, add=spec.added, options=spec.store_options, replace=spec.replace)
     else:
         sizes = spec.masters, spec.workers, spec.zones, spec.profile, spec.engine
         shape = ClusterShape("cluster", *sizes, addons=spec.addons, timers=spec.timers, add=spec.added)

@@ -8,6 +8,9 @@ that server-0 sends `append` to server-1 and then to server-2, and is isolated a
 arrives, and the second is lost. A kill at that moment comes after the sending, so both arrive.
 
 The scenario's own clients stand beside the hosts that they call, so no choice touches their messages.
+
+A user's choice is listed for the next whole microsecond, and is then made as any listed one. So a scenario that lists
+it from the start does exactly the same.
 """
 
 from __future__ import annotations
@@ -16,17 +19,22 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextvars import copy_context
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from cluster._world.choices import (
     CHANGE,
     DECISION,
     DELAY,
+    DELIVER,
     DUPLICATE,
+    HEAL,
+    HOLD,
     ISOLATE,
     KILL,
     LOSS,
     MESSAGE,
+    OF_CLIENTS,
     OF_MESSAGES,
     PAUSE,
     REORDER,
@@ -43,11 +51,14 @@ from cluster._world.decisions import own_words, values
 from cluster._world.journal import DROP, Record
 from cluster._world.shown_states import UP, ShownStates
 from cluster._world.sim.host import InFlightMessage, Wire
+from cluster._world.sim.under_way import SentMessages, UnderWay, on_network
 from cluster._world.sim.world import SimWorld
 
 _AFTER_TIES = 1e-7
 """A choice ends so much later than its length says. Its order among the hosts' timers then does not depend on when its
 own timer was set, which differs between a policy's run and its repetition."""
+MOST_HELD = 1000
+"""A HOLD loses the further messages, as a full queue does."""
 
 Policy = Callable[[Moment, Any], Iterable[Choice]]
 """Gets each moment with its detail, and returns the choices to make there. The detail is the packed body of a message,
@@ -65,12 +76,14 @@ class Made:
     hits: Counter[tuple[str, str]] = field(default_factory=Counter)
     held: list[InFlightMessage] = field(default_factory=list)
     timer: Any = None
+    is_healed: bool = False
+    """Whether a later choice has ended it."""
 
     def meets(self, moment: Moment) -> bool:
         """Returns whether the choice applies to the message that is this moment."""
         choice = self.choice
         if choice.is_of_one_message:
-            return moment == choice.at
+            return moment == choice.message
         if choice.messages is None:
             return (moment.host in choice.hosts) != (moment.to in choice.hosts)
         return moment.host != moment.to and choice.messages.include(moment.name, moment.host, moment.to)
@@ -90,7 +103,13 @@ class Chooser:
         self.listed_now = 0
         """While the policy is asked, this is the number of listed choices that are about to be made too."""
         self.on_begin: list[Callable[[Made], None]] = []
-        self.on_end: Callable[[Made], None] = lambda made: None
+        self.on_end: list[Callable[[Made], None]] = []
+        self.on_request: Callable[[Choice], bool] = lambda choice: False
+        """Carries out a client's READ or WRITE, and returns whether that is possible."""
+        self.sent: SentMessages | None = None
+        """Knows the names of the messages. It is there only if a choice may need them."""
+        self.is_steered = False
+        """Whether a user may add choices at any time, also after `stop`."""
         self._network, self._loop, self._context = world.network, world.loop, copy_context()
         self._due: dict[Moment, list[Choice]] = {}
         self._on_messages: list[Made] = []
@@ -102,11 +121,32 @@ class Chooser:
         for moment in self._due:
             if moment.event == TIME:
                 self._loop.call_at(moment.seconds + _AFTER_TIES, self._pass, moment, context=self._context)
+        if any(choice.under_way or choice.action in (DELIVER, HOLD) for choice in choices):
+            self.sent = SentMessages(self._unarrived)
         self._network.chooser = self
+
+    def let_user_steer(self) -> SentMessages:
+        self.is_steered = True
+        self.sent = self.sent or SentMessages(self._unarrived)
+        return self.sent
+
+    def add(self, choice: Choice) -> float:
+        """Lists a choice for a time of `next_moment`, and returns the time at which it will have been made."""
+        self._due.setdefault(choice.at, []).append(choice)
+        self._loop.call_at(choice.at.seconds + _AFTER_TIES, self._pass, choice.at, context=self._context)
+        return choice.at.seconds + _AFTER_TIES
+
+    def next_moment(self) -> Moment:
+        return Moment(TIME, seconds=round(self._loop.now + 1e-6, 6))
+
+    def forget_listed(self) -> None:
+        """Drops the listed choices whose moments have not come."""
+        self._due.clear()
 
     def stop(self) -> None:
         """Makes no further choice, and lets all further messages pass."""
-        self._network.chooser = None
+        if not self.is_steered:
+            self._network.chooser = None
         self._due.clear()
         self.policy = None
 
@@ -128,6 +168,8 @@ class Chooser:
         """Returns True if it has dealt with the message, and False if that is to be sent as usual."""
         wire: Wire = message[0]
         moment = self._count(MESSAGE, wire.src, message[2], wire.link.dst)
+        if self.sent is not None:
+            self.sent.add(moment, message)
         chosen = self._choices_at(moment, message[8])
         if not (chosen or self._on_messages or self._queues):
             return False
@@ -161,6 +203,37 @@ class Chooser:
         for queue in self._queues.values():
             yield from (message for message, _ in queue)
 
+    def under_way(self) -> list[UnderWay]:
+        """Returns the messages between hosts that have not arrived, the held ones last, and else the oldest first."""
+        held = [UnderWay(each, None, made.held.remove) for made in self._on_messages for each in made.held]
+        for queue in self._queues.values():
+            held += [UnderWay(entry[0], None, partial(_remove_entry, queue, entry)) for entry in queue]
+        return [*on_network(self._network), *sorted(held, key=self._order)]
+
+    def _order(self, each: UnderWay) -> int:
+        return 0 if self.sent is None else self.sent.of(each.message).order
+
+    def _unarrived(self) -> Iterable[InFlightMessage]:
+        return (*(each.message for each in on_network(self._network)), *self.held())
+
+    def taken_by(self, choice: Choice) -> list[UnderWay]:
+        """Returns the messages under way that a choice names. Of a message and its copies, that is the first."""
+        assert self.sent is not None
+        named = [(self.sent.of(each.message).name, each) for each in self.under_way()]
+        if choice.messages is None:
+            return [each for name, each in named if name == choice.under_way][:1]
+        return [each for name, each in named if choice.messages.include(name.name, name.host, name.to)]
+
+    def ended_by(self, choice: Choice) -> list[Made]:
+        """Returns the choices in force that a HEAL or a START ends."""
+        lasting = [made for made in self.in_force if not made.choice.is_instant]
+        if choice.messages is not None:
+            return [made for made in lasting if made.choice.messages == choice.messages]
+        if not choice.hosts:
+            return lasting
+        actions = (ISOLATE,) if choice.action == HEAL else (KILL, PAUSE)
+        return [m for m in lasting if m.choice.action in actions and set(m.choice.hosts) & set(choice.hosts)]
+
     def _count(self, event: str, host: str, name: str = "", to: str = "") -> Moment:
         key = event, host, name, to
         number = self.counts[key] = self.counts.get(key, 0) + 1
@@ -183,16 +256,48 @@ class Chooser:
         self.in_force.append(made)
         for callback in self.on_begin:
             callback(made)
-        if _is_before_sending(choice):
-            self._on_messages.append(made)
-        else:
-            for host in choice.hosts:
-                self._strike(made, host)
-        is_instant = choice.action == TIMEOUT or (choice.action == LOSS and choice.is_of_one_message)
-        if is_instant:
+        self._carry_out(made)
+        if choice.is_instant:
             made.timer = self._loop.call_soon(self._end, made, context=self._context)
         else:
             self.end_after(made, choice.seconds)
+
+    def _carry_out(self, made: Made) -> None:
+        choice = made.choice
+        if choice.action == DELIVER or choice.under_way is not None:
+            self._take_under_way(made)
+        elif _is_before_sending(choice):
+            self._on_messages.append(made)
+        elif choice.action == HEAL:
+            for each in self.ended_by(choice):
+                made.hits[each.id, ""] += 1
+                each.is_healed = True
+                self._end(each)
+        elif choice.action == START:
+            self._start(made)
+        elif choice.action in OF_CLIENTS:
+            if self._context.copy().run(self.on_request, choice):
+                made.hits[choice.hosts[0], ""] += 1
+        else:
+            for host in choice.hosts:
+                self._strike(made, host)
+
+    def _start(self, made: Made) -> None:
+        """A choice that has stopped several hosts ends when the last of them is back."""
+        stopping = self.ended_by(made.choice)
+        for host in made.choice.hosts:
+            if host in self.world.hosts() and not self.is_running(host):
+                self._stopped_by.pop(host, None)
+                self.world.bring_back(host)
+                if self.is_running(host):
+                    made.hits[host, ""] += 1
+        for each in stopping:
+            if each not in self._stopped_by.values():
+                self._end(each)
+
+    def is_running(self, host: str) -> bool:
+        boot = self._network.hosts[host].boot
+        return boot is not None and boot.parked is None
 
     def _strike(self, made: Made, host: str) -> None:
         choice, world = made.choice, self.world
@@ -221,29 +326,64 @@ class Chooser:
             if self._stopped_by.get(host) is made:
                 del self._stopped_by[host]
                 self.world.bring_back(host)
-        self.on_end(made)
+        for callback in self.on_end:
+            callback(made)
 
     # ── messages ─────────────────────────────────────────────────────────────────────────────────────────────
 
+    def _take_under_way(self, made: Made) -> None:
+        action = made.choice.action
+        if action in (HOLD, DUPLICATE):
+            self._on_messages.append(made)
+        for each in self.taken_by(made.choice):
+            wire: Wire = each.message[0]
+            made.hits[wire.src, wire.link.dst] += 1
+            if action != DUPLICATE:
+                each.take(each.message)
+            if action == LOSS:
+                self._drop(each.message, made.id)
+            elif action != DELIVER:
+                made.held.append(each.message)
+            elif not self._is_lost_in_cut(each.message):
+                self._loop.post(self._loop.now, each.message)
+        self._release_queues()
+        for emptied in [each for each in self._on_messages if each is not made and _has_lost_its_message(each)]:
+            self._end(emptied)
+
+    def _is_lost_in_cut(self, message: InFlightMessage) -> bool:
+        """A message that a user lets go does not cross a cut that has begun meanwhile."""
+        wire: Wire = message[0]
+        link = Moment(MESSAGE, wire.src, message[2], wire.link.dst)
+        cut = next((each for each in self._on_messages if each.choice.action == ISOLATE and each.meets(link)), None)
+        if cut is not None:
+            cut.hits[link.host, link.to] += 1
+            self._drop(message, cut.id)
+        return cut is not None
+
+    def _drop(self, message: InFlightMessage, why: str) -> None:
+        wire, _, kind, boot, id, _, _, lamport, _ = message
+        self._network.record((self._loop.now, lamport, wire.src, boot, DROP, kind, wire.link.dst, id, why))
+
     def _carry(self, message: InFlightMessage, moment: Moment) -> None:
-        """Sends the message under the oldest choice that meets it."""
+        """Sends the message under the oldest choice that meets it. A HOLD takes only what the others leave."""
         wire: Wire = message[0]
         is_of_client = not wire.length
-        made = None if is_of_client else next((each for each in self._on_messages if each.meets(moment)), None)
+        meeting = [] if is_of_client else [each for each in self._on_messages if each.meets(moment)]
+        made = min(meeting, key=lambda each: each.choice.action == HOLD, default=None)
         if made is None:
             self._send_in_order(message, None)
             return
         made.hits[moment.host, moment.to] += 1
         action = made.choice.action
-        if action in (REORDER, DUPLICATE):
+        is_kept = action in (REORDER, DUPLICATE) or (action == HOLD and len(made.held) < MOST_HELD)
+        if is_kept:
             made.held.append(message)
         if action == DUPLICATE:
             self._send_in_order(message, None)
         elif action == DELAY:
             self._send_in_order(message, made)
-        elif action != REORDER:
-            sender, kind, boot, id, lamport = wire.src, message[2], message[3], message[4], message[7]
-            self._network.record((self._loop.now, lamport, sender, boot, DROP, kind, moment.to, id, made.id))
+        elif not is_kept:
+            self._drop(message, made.id)
         self._note_hindrance(made, moment)
 
     def _note_hindrance(self, made: Made, moment: Moment) -> None:
@@ -262,18 +402,31 @@ class Chooser:
             self._queues.setdefault(wire, deque()).append((message, delayed_by))
 
     def _release(self, ended: Made) -> None:
+        self._release_queues()
+        held, ended.held = ended.held, []
+        for message in held:
+            if ended.choice.action != HOLD or not self._is_lost_in_cut(message):
+                self._network.transmit(message)
+
+    def _release_queues(self) -> None:
         for wire, queue in list(self._queues.items()):
             while queue and _is_free(queue[0][1]):
                 self._network.transmit(queue.popleft()[0])
             if not queue:
                 del self._queues[wire]
-        held, ended.held = ended.held, []
-        for message in held:
-            self._network.transmit(message)
 
 
 def _is_before_sending(choice: Choice) -> bool:
-    return choice.action in OF_MESSAGES or choice.action == ISOLATE
+    return choice.under_way is None and (choice.action in OF_MESSAGES or choice.action == ISOLATE)
+
+
+def _has_lost_its_message(made: Made) -> bool:
+    keeps = made.choice.action in (HOLD, REORDER, DUPLICATE)
+    return keeps and made.choice.is_of_one_message and bool(made.hits) and not made.held
+
+
+def _remove_entry(queue: deque[Any], entry: object, message: InFlightMessage) -> None:
+    queue.remove(entry)
 
 
 def _is_free(delayed_by: Made | None) -> bool:

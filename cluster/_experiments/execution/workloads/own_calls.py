@@ -43,7 +43,7 @@ class HostCalls:
         self.hosts, self.report = hosts, report
 
     def for_client(self, client: WorkloadClient) -> Transport:
-        transport = _Calls(self, client, _Caller(client.rpc), is_final=False)
+        transport = _Calls(self, client, Caller(client.rpc), is_final=False)
         self.report.setdefault("hosts", {})[client.name] = transport.host
         return transport
 
@@ -51,13 +51,13 @@ class HostCalls:
         """The hosts are the user's own, so nothing stands in for them."""
 
 
-class _NoReply(Exception):
+class NoReply(Exception):
     def __init__(self, outcome: Outcome, why: str) -> None:
         super().__init__(why)
         self.answer = Answer(outcome, None, why)
 
 
-class _Caller:
+class Caller:
     """The end of the bus that a client and its final reader share. `Rpc.call` would wrap the bodies."""
 
     def __init__(self, rpc: Rpc) -> None:
@@ -69,7 +69,7 @@ class _Caller:
         rpc.host.ports.on_refusal(self._refused)
 
     async def call(self, to: str, kind: str, body: Any, timeout: float) -> Any:
-        """Returns the body of the reply. Raises _NoReply."""
+        """Returns the body of the reply. Raises NoReply."""
         host, loop = self._rpc.host, asyncio.get_running_loop()
         self._rpc.serve_cast(kind + REPLY_SUFFIX, self._replied)
         self.last_call = host.ports.refuse(to, kind) or host.bus.send(to, kind, body, timeout=timeout)
@@ -94,13 +94,13 @@ class _Caller:
 
     def _fail(self, outcome: Outcome, why: str) -> None:
         if self._reply is not None and not self._reply.done():
-            self._reply.set_exception(_NoReply(outcome, why))
+            self._reply.set_exception(NoReply(outcome, why))
 
 
 class _Calls:
     """The transport of one client, which calls the host with its own number, modulo their count."""
 
-    def __init__(self, calls: HostCalls, client: WorkloadClient, caller: _Caller, *, is_final: bool) -> None:
+    def __init__(self, calls: HostCalls, client: WorkloadClient, caller: Caller, *, is_final: bool) -> None:
         self.client = client
         self._calls, self._caller, self._is_final = calls, caller, is_final
         self._names = list(calls.hosts)
@@ -126,7 +126,7 @@ class _Calls:
         await asyncio.sleep(LATENCY)
         try:
             body = await self._caller.call(self.host, kind, request, workload.timeout)
-        except _NoReply as silence:
+        except NoReply as silence:
             return silence.answer
         except OverflowError:
             raise ProtocolError(f"a {kind} has a number beyond 64 bits, which no message can carry") from None
@@ -145,7 +145,7 @@ class _Calls:
     async def _send_back(self, problem: str) -> None:
         """Waits until the host has ended, so that the run has its line. If it has crashed meanwhile, there is none."""
         complaint = {"call": self._caller.last_call, "problem": problem}
-        with suppress(_NoReply):
+        with suppress(NoReply):
             await self._caller.call(self.host, WRONG_ANSWER, complaint, self.client.workload.timeout)
 
     async def before_retry(self, failures: int) -> None:

@@ -33,7 +33,8 @@ from cluster._experiments.scenario.sections import (
 )
 from cluster._experiments.scenario.target import ROLES
 from cluster._experiments.scenario.timeline import NESTS
-from cluster._world.choices import OF_HOSTS, OF_MESSAGES, UNSYNCED_AFTER
+from cluster._world.choices import ACTIONS as CHOICES
+from cluster._world.choices import UNSYNCED_AFTER
 
 Schema = dict[str, Any]
 DRAFT = "http://json-schema.org/draft-07/schema#"
@@ -163,7 +164,8 @@ _SCALAR: Schema = {"type": ["string", "number", "boolean", "null"]}
 
 
 def _choice() -> Schema:
-    fields = {name: _many({"type": "string"}) for name in (*OF_MESSAGES, *OF_HOSTS)}
+    fields = {name: _many({"type": "string"}) for name in CHOICES}
+    fields |= {"through": {"type": "string"}, "stale": {"type": ["boolean", "string"]}}
     fields |= {"at": {"type": ["string", "number"]}, "disk": {"enum": list(UNSYNCED_AFTER)}}
     fields |= {name: {"$ref": "#/definitions/duration"} for name in ("for", "by")}
     return {"type": "object", "properties": fields, "additionalProperties": False}

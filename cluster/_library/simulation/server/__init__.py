@@ -5,6 +5,11 @@ status          answers the questions that change nothing
 balancer        passes kubectl's requests to an apiserver, from inside the simulation
 pacing          decides how far time may go
 steps           finds the next message or decision
+recent          remembers the latest ones, for a step back
+steering        makes a user's choices, or says why one is not possible
+prospect        answers what can be chosen
+following       follows a user's read or write through its messages
+playing         runs a scenario inside the simulation
 recorder        writes the journals and logs, and keeps the digest
 timeline        one simulation with its inputs and files, and their repetition
 own_code        notices that the user's files have changed before a repetition

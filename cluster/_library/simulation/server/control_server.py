@@ -6,6 +6,8 @@ It has the supervisor's operations (`cluster/_world/proc/supervisor/control_serv
     hold {token} -> state: time waits for that connection     report {turns, timer, drive}: its turns are over
     time {} -> state          stop {} -> state          run {speed} -> state
     step {to, seconds, hosts, kinds} -> [record], or None if another command has ended it
+    choose {choice, command} -> the choice with its moment    choices {follow, made} -> `prospect.py`
+    play {text, place, folder, sentences}: begins a scenario  time-before {to} -> where a step back leads, or None
     back {to, position, undoes, token} | redo {token}: ends all connections, and answers only to refuse
     files {name} -> {file: size}                              read {name, file, offset, size} -> bytes
     send, note, note-fault, action, spec: inputs without an answer (`simulation.py`)
@@ -25,12 +27,14 @@ from typing import Any, ClassVar
 
 from cluster._base.errors import UsageError
 from cluster._library.simulation.files import NEEDS_PROCESSES
+from cluster._library.simulation.input_log import CHOOSE
 from cluster._library.simulation.server import status
 from cluster._library.simulation.server.pacing import Follower, Pace
 from cluster._library.simulation.server.simulation import SERVER
-from cluster._library.simulation.server.steps import SECONDS, Step
+from cluster._library.simulation.server.steps import REACTION, SECONDS, Step
 from cluster._library.simulation.server.taps import Taps
 from cluster._library.simulation.server.timeline import Timeline
+from cluster._world.choices import Choice
 from cluster._world.held_faults.service import ABILITIES
 from cluster._world.journal import Record
 from cluster._world.message_filter import MessageFilter
@@ -39,6 +43,7 @@ from cluster._world.proc.retention import Retention
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
 from cluster._world.proc.supervisor.stored_faults import StoredFaults
 from cluster._world.sim.host import EPOCH
+from cluster._world.sim.under_way import is_arrival_next
 
 TURN = 0.005
 """Real seconds for which time passes without a look at the sockets."""
@@ -112,6 +117,7 @@ class ControlServer:
             "stop": self._stop,
             "run": self._run,
             "step": self._begin_step,
+            CHOOSE: self._choose,
             "back": self._go_back,
             "redo": self._go_back,
             "down": lambda connection, message: owner.end(),
@@ -216,6 +222,8 @@ class ControlServer:
             elif number == SERVER and message["op"] == "heal-stored":
                 self._tasks.add(task := self._loop.create_task(self._healer.heal()))
                 task.add_done_callback(self._tasks.discard)
+            elif number == SERVER and message["op"] == "said":
+                self._stop_for_sentence()
         for waiting, after in list(self._event_waits.items()):
             if self.simulation.events and self.simulation.events[-1]["n"] > after:
                 self._answer_events(waiting)
@@ -281,6 +289,18 @@ class ControlServer:
             if was_stopped and number != connection.number and self._ANNOUNCES_STOPS:
                 self._send(self._connections[number], {"halted": True})
         return self._time(connection, {"flush": True})
+
+    def _stop_for_sentence(self) -> None:
+        """A program that moves a stopped cluster goes on, since it may be waiting for an answer."""
+        self.pace.is_stopped = True
+        self._end_step([])
+
+    def _choose(self, connection: Connection, message: Message) -> Choice:
+        self._refuse_if_failed()
+        choice = self.simulation.possible(Choice.from_row(message["choice"]))
+        self.submit(SERVER, {"op": CHOOSE, "choice": choice, "command": message.get("command") or str(choice.at)})
+        self._timeline.flush()
+        return choice
 
     def _run(self, connection: Connection, message: Message) -> Message:
         self._refuse_if_failed()
@@ -371,18 +391,24 @@ class ControlServer:
         """Goes one stride towards the goal. Returns whether a program or a user has got something."""
         simulation, began = self.simulation, time.monotonic()
         step = self._step[0] if self._step else None
+        if step is not None and step.to == REACTION and self._has_reacted(step):
+            self._end_step([])
+            return True
         stride = 0.0 if step is not None and step.to != SECONDS else self._stride
         records = self._timeline.advance(min(goal, max(simulation.next_event(), simulation.now + stride)))
         self._stride = min(1.0, max(1e-4, self._stride * (1.25 if time.monotonic() - began < 0.001 else 0.5)))
         has_output = bool(simulation.outputs)
         self._deliver()
-        if step is None:
+        if step is None or self._step is None:
             return has_output
         found = step.found_in(records, simulation.targets) if step.to != SECONDS else []
         if found or simulation.now >= step.until:
             self._end_step(found)
             return True
         return has_output
+
+    def _has_reacted(self, step: Step) -> bool:
+        return self.simulation.next_event() > step.until or is_arrival_next(self.simulation.world.loop)
 
     def _fail(self) -> None:
         """Ends the connections of the programs that wait for the simulation, which would never answer them."""

@@ -9,9 +9,14 @@ from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
 from math import inf
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import UsageError
+from cluster._kubernetes.topology import OWN_HOST
+from cluster._library.simulation.input_log import CHOOSE, PLAY
+from cluster._library.simulation.server.recent import Recent
+from cluster._library.simulation.server.steering import Steering
+from cluster._world.choices import Choice
 from cluster._world.container_rules import any_rule_from_data
 from cluster._world.faults import to_data
 from cluster._world.held_faults.owners import Client
@@ -22,6 +27,9 @@ from cluster._world.proc.supervisor.control_protocol import Message, error_body
 from cluster._world.reasons import OF_PROCESSES
 from cluster._world.sim import SimWorld
 from cluster._world.sim.loop import Livelock
+
+if TYPE_CHECKING:
+    from cluster._library.simulation.server.playing import Play
 
 EVENTS_KEPT = 1000
 SERVER = 0
@@ -49,8 +57,12 @@ class Simulation:
 
     `outputs` are the messages for programs, and `records` the new ones of the journal. The caller empties both."""
 
-    def __init__(self, seed: int) -> None:
-        world = self.world = SimWorld(seed, keep_records=False, tolerate_exits=True)
+    def __init__(self, seed: int, plays: bool = False) -> None:
+        """One that `plays` a scenario keeps its journal in memory too, since the scenario's runner reads it."""
+        world = self.world = SimWorld(seed, keep_records=plays, tolerate_exits=True)
+        self.steering = Steering(world, self._is_own, lambda: self._add_event(self.now, "", "choice", {}))
+        self.recent = Recent()
+        self.play: Play | None = None
         self.records: list[Record] = []
         self.outputs: list[tuple[int, Message]] = []
         self.programs: dict[int, Program] = {}
@@ -68,7 +80,8 @@ class Simulation:
         """When a user's write was last answered, and its resourceVersion if that is known."""
         self._fault_notes_seen = 0
         self._requests: Any = None
-        world.network.record = self.records.append
+        world.network.record = partial(self._record_twice, world.network.record) if plays else self.records.append
+        world.network.is_forkable = plays
         world.network.on_note = self._take_note
         world.held.heal_stored = self._ask_for_healer
         held = {name: partial(_for_client, operation) for name, operation in world.held.operations.items()}
@@ -85,6 +98,7 @@ class Simulation:
             "join": self._join,
             "leave": self._leave,
             "leash": self._leash,
+            PLAY: self._play,
         }
         self._directives: Mapping[str, Callable[[Program, Message], None]] = {
             "send": self._send,
@@ -119,6 +133,8 @@ class Simulation:
         """Carries out an input, and all that follows from it in this instant."""
         program = self.programs.setdefault(sender, Program(sender))
         self.last_program = max(self.last_program, sender)
+        if message["op"] == CHOOSE:
+            return self._choose(message)
         self.spawn(self._carry_out(program, message))
         self.advance(self.now)
 
@@ -160,10 +176,48 @@ class Simulation:
             answer = {"error": error_body(error)}
         self.emit(program.number, {"req": message.get("req"), **answer})
 
+    # ── choices and scenarios ────────────────────────────────────────────────────────────────────────────────
+
+    def _is_own(self, host: Address) -> bool:
+        if self.play is not None:
+            return host.rpartition("-")[0] in self.play.scenario.shape.add
+        return self.targets.get(host) == OWN_HOST
+
+    def possible(self, choice: Choice) -> Choice:
+        """Returns the choice with the moment at which it would be made. Raises UsageError."""
+        if self.play is not None and self.play.has_halted:
+            remedy = "go back to an earlier moment, and choose there"
+            raise UsageError("a broken invariant has halted the hosts", remedy=remedy, status=1)
+        self.steering.check(choice)
+        return choice._replace(at=self.steering.chooser.next_moment())
+
+    def _choose(self, message: Message) -> None:
+        """Unlike other inputs it takes time, which is a microsecond at most."""
+        self.last_command = message["command"]
+        if self.play is not None:
+            self.play.leave_path()
+        made_at = self.steering.chooser.add(Choice.from_row(message["choice"]))
+        while self.now < made_at and not self.failure:
+            self.advance(made_at)
+
+    async def _play(self, program: Program, message: Message) -> None:
+        from cluster._library.simulation.server.playing import Play  # it imports all of the experiments
+
+        self.play = Play(self.steering, message, lambda: self.emit(SERVER, {"op": "said"}))
+        self.spawn(self.play.run())
+
+    def _record_twice(self, keep: Callable[[Record], None], record: Record) -> None:
+        self.records.append(record)
+        if self.play is None or not self.play.is_over:
+            keep(record)
+
     # ── events ───────────────────────────────────────────────────────────────────────────────────────────────
 
     def _take_note(self, note: Record) -> None:
         time, _, host, _, event, data = note
+        self.recent.take_note(note)
+        if event == "boot":
+            self.targets.setdefault(host, "")  # a scenario has started it
         if event in OF_PROCESSES:
             self.changed_at[host] = time
             self._add_event(time, host, event, data)
@@ -174,6 +228,8 @@ class Simulation:
 
     def _note_action(self, program: Program, message: Message) -> None:
         self.last_command = message.get("command", "")
+        if self.play is not None:
+            self.play.leave_path()
         if message["action"]["writes"]:
             self._user_write = self.now, message["action"].get("version", "")
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from cluster._base.errors import OwnCodeError, UsageError
+from cluster._library.simulation.server.prospect import in_force, prospect
 from cluster._library.simulation.server.simulation import Simulation
 from cluster._world.faults import to_data
 from cluster._world.proc.supervisor.control_protocol import Message
@@ -58,6 +59,7 @@ def status(simulation: Simulation) -> Message:
         "now": simulation.now,
         "hosts": hosts(simulation),
         "daemons": {},
+        "choices": in_force(simulation),
         "seats": {host.name: {"machine": host.machine.name} for host in seats},
         "skews": world.skews(),
         "off": world.machines_off(),
@@ -74,6 +76,11 @@ def _file_sizes(simulation: Simulation, message: Message) -> Mapping[str, int]:
     return {name: disk.size(name) for name in disk.names()}
 
 
+def _time_before(simulation: Simulation, message: Message) -> float | None:
+    chosen = [made.since for made in simulation.steering.chooser.made]
+    return simulation.recent.time_before(message["to"], simulation.now, simulation.targets, chosen)
+
+
 QUESTIONS: Mapping[str, Callable[[Simulation, Message], Any]] = {
     "hosts": lambda simulation, message: hosts(simulation),
     "rules": lambda simulation, message: [to_data(rule) for rule in simulation.world.network.rules.rules],
@@ -81,6 +88,8 @@ QUESTIONS: Mapping[str, Callable[[Simulation, Message], Any]] = {
     "crash-points": lambda simulation, message: {},
     "sync-volumes": lambda simulation, message: None,
     "files": _file_sizes,
+    "choices": prospect,
+    "time-before": _time_before,
     "read": lambda simulation, message: _disk(simulation, message).read_at(
         message["file"], message["offset"], message["size"]
     ),

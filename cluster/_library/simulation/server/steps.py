@@ -1,4 +1,8 @@
-"""A step lets time pass until the next message arrives, the next decision is made, or some seconds are over."""
+"""A step lets time pass until the next message arrives, the next decision is made, or some seconds are over.
+
+Two further steps let a user see messages while they are under way. One goes to the next sending. The other lets the
+hosts finish their *reaction* to what has just happened, such as a sync and a reply, but lets no message arrive.
+"""
 
 from __future__ import annotations
 
@@ -6,10 +10,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from cluster._world.decisions.values import DECISION
-from cluster._world.journal import DELIVER, Record
+from cluster._world.journal import DELIVER, SEND, Record
 from cluster._world.message_filter import MessageFilter
+from cluster._world.shown_states import STATE
 
-MESSAGE, DECISIONS, SECONDS = "message", "decision", "seconds"
+MESSAGE, DECISIONS, SECONDS, SENDING, REACTION = "message", "decision", "seconds", "sending", "reaction"
+OF_DECISIONS = (DECISION, "role", STATE)
+"""A change of a shown state counts too, since many programs record no decisions."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,4 +34,6 @@ class Step:
     def _is_sought(self, record: Record, hosts: Collection[str]) -> bool:
         if self.to == MESSAGE and record[4] == DELIVER:
             return record[6] in hosts and self.wanted.has_message(record[6], record[2], record[5])
-        return self.to == DECISIONS and record[4] in (DECISION, "role") and self.wanted.has_host(record[2])
+        if self.to == SENDING and record[4] == SEND:
+            return record[6] in hosts
+        return self.to == DECISIONS and record[4] in OF_DECISIONS and self.wanted.has_host(record[2])

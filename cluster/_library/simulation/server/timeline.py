@@ -31,7 +31,7 @@ _MARK_EVERY = 1.0
 
 class Timeline:
     def __init__(self, layout: Layout, settings: Settings) -> None:
-        self.simulation = Simulation(settings.seed)
+        self.simulation = Simulation(settings.seed, settings.plays)
         self.recorder = Recorder(layout, settings.log_level)
         self.differs_since: float | None = None
         """The time of the first input before which a repetition has not done what the original did."""
@@ -70,6 +70,7 @@ class Timeline:
         records = self.simulation.records.copy()
         self.simulation.records.clear()
         self.recorder.add(records)
+        self.simulation.recent.records.extend(records)
         self.recorder.add_fault_notes(self.simulation.take_fault_notes())
         return records
 
@@ -132,7 +133,7 @@ class Timeline:
         """Ends the programs of a repetition that is over, and notes the actions that they were in the middle of.
 
         Such a write may still take effect, so the log must not be silent about it."""
-        for _, entry in input_log.with_operation(source, "action", self._log_end()):
+        for _, entry in input_log.with_operation(source, "action", offset=self._log_end()):
             if has_begun_before(entry, self.simulation.now):
                 first = entry.message["action"]
                 text = f"{first['text']} (cut off by going back)"
