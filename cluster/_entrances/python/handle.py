@@ -330,8 +330,9 @@ class AsyncCluster:
     async def step(self, to: float | str = "message", *, kind: str = "", component: str = "") -> TimeState:
         """Goes to the next "message" or "decision", or on by a duration, and stops there, as `capstan time step`."""
         patterns = (text.replace(",", " ").split() for text in (kind, component))
+        control = self._time_control()
         try:
-            return await self._time_control().step(to, *patterns)
+            return await control.step(to, *patterns)
         except UsageError:  # a step that has found nothing has gone back
             if not self._running.session.world.is_connected():
                 with suppress(UsageError):

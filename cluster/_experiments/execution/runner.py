@@ -28,7 +28,7 @@ from cluster._experiments.execution.evidence import confirm_faults, data_path_ou
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.pod_clients import PodClients
 from cluster._experiments.execution.run_log import ProgressCallback, RunLog, ignore_progress
-from cluster._experiments.execution.timeline import Timeline
+from cluster._experiments.execution.timeline import OnSay, Timeline
 from cluster._experiments.execution.workloads.runner import WorkloadRunner
 from cluster._experiments.history import crash_states
 from cluster._experiments.history.record import Operation
@@ -108,6 +108,9 @@ class Runner:
 
             self._rules = rule_watch.RuleWatch(self.context, self._began)
         self._choices: RunChoices | None = None
+
+    def listen(self, on_say: OnSay) -> None:
+        self._timeline.on_say = on_say
 
     async def run(self) -> None:
         """Run the scenario to its end. An unexpected error is raised again after healing; a StatusError or TimeoutError

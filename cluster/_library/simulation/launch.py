@@ -35,7 +35,7 @@ _PATIENCE = 2.0
 
 def mark_folder(layout: Layout, spec: ClusterSpec, seed: int, log_level: str, plays: bool = False) -> Settings:
     """Makes the folders. The mark comes first, so that nothing in them is ever taken for stored data."""
-    servers = {BALANCER: "", **dict(zip(masters(spec), apiservers(spec), strict=True))} if spec.masters else {}
+    servers = {} if spec.only else {BALANCER: "", **dict(zip(masters(spec), apiservers(spec), strict=True))}
     endpoints = tuple(Endpoint(*api_endpoint(spec.subnet, machine), name) for machine, name in servers.items())
     settings = Settings(seed, spec.timing.watch_keepalive, _run_command(layout), log_level, endpoints, plays=plays)
     replace_file(layout.root / SETTINGS, json.dumps(asdict(settings)).encode())

@@ -42,7 +42,7 @@ class Play:
         self._has_waited = False
         environment = RunEnvironment(steering=self)
         self.runner = Runner(self._world, self.scenario, self._world.seed, environment)
-        self.runner._timeline.on_say = lambda text: self._say({"text": text})  # noqa: SLF001
+        self.runner.listen(lambda text: self._say({"text": text}))
         for time, fields in request["sentences"]:
             self._world.loop.call_at(time, self._say, fields, context=Context())
 
