@@ -131,10 +131,10 @@ def test_one_step_overwrites_the_entries_of_a_cut_off_leader(browser: Browser, p
     browser.open(pages / "store.html", READY)
     browser.ask("capstan.View.point(capstan.State.events.find(([, text]) => text.includes('about to lose'))[0])")
     assert show(browser, "#raft-logs .conflicting")["width"] >= 20
-    entry, _, state = browser.ask("document.querySelector('#raft-logs .conflicting').title").partition(" of ")
-    assert state == "term 1, conflicting"
+    entry, _, state = browser.ask("document.querySelector('#raft-logs .conflicting').title").partition(" is ")
+    assert state == "term 1, uncommitted, conflicting"
     browser.key("n")
-    browser.until(f"document.querySelector('#raft-logs [title=\"{entry} of term 2, committed\"]')")
+    browser.until(f"document.querySelector('#raft-logs [title=\"{entry} is term 2, committed\"]')")
     assert browser.ask("document.querySelectorAll('#raft-logs .conflicting').length") == 0
 
 

@@ -33,6 +33,7 @@ COMMIT_NAMES = ("commit", "commit_index", "committed")
 _MOST_KEYS = 2000
 """So many keys of each dict are compared."""
 _CACHED_CELLS = 5000
+_LONGEST_TUPLE = 4
 _HOST_NAME = re.compile(r"([a-z][a-z0-9-]*)-\d+")
 
 View = dict[str, Any]
@@ -100,7 +101,8 @@ class StateViews:
         if not isinstance(value, list | dict):
             return
         table = name, isinstance(value, dict)
-        if value and table not in self._tables and len(self._tables) < MOST_TABLES and not self._are_hosts(value):
+        has_room = table not in self._tables and len(self._tables) < MOST_TABLES
+        if value and has_room and not self._are_hosts(value) and not _is_tuple(value):
             self._tables.append(table)
             self._outdated.update(self.latest)
         for item in islice(value.values(), MOST_COLUMNS) if isinstance(value, dict) else ():
@@ -176,7 +178,9 @@ class StateViews:
         return found
 
     def _text(self, value: Any) -> str:
-        if value and self._are_hosts(value):
+        if value in ([], {}):
+            return "empty"
+        if self._are_hosts(value):
             return text_of(value).removeprefix("[").removesuffix("]")
         return text_of(value)
 
@@ -214,6 +218,14 @@ class StateViews:
 
 def _table_of(name: str, value: Any) -> _Table | None:
     return (name, isinstance(value, dict)) if isinstance(value, list | dict) else None
+
+
+def _is_tuple(value: Any) -> bool:
+    """Returns whether it is a few single values of different types, such as the ballot [2, "server-1"]."""
+    if not isinstance(value, list) or len(value) > _LONGEST_TUPLE:
+        return False
+    types = {type(item) for item in value if item is not None}
+    return len(types) > 1 and not any(isinstance(item, list | dict) for item in value)
 
 
 def _commit_name(state: State) -> str:

@@ -25,6 +25,11 @@ function Store() {
   const movable = shown().cluster?.engine === "raft" && !shown().labs?.["store-0"];
   const why = shown().cluster?.engine !== "eventual" && html`
     <button id="why-leader" class="quiet" onClick=${choose({ leader: "store" })}>${shown().headline?.leader ? "Why this leader?" : "Why no leader?"}</button>`;
+  if (!hasApi() && members.every(([id]) => shown()[`state/${id}`])) { // their cards say the rest
+    const followers = members.filter(([, { role }]) => movable && role === "follower");
+    return why && html`<${Card} id="store" title="The leader" tools=${why}><div class="row">${followers.map(([id]) => html`
+      <${Strike} key=${id} class="quiet" entry=${{ moveLeader: id }}>Move to ${id}<//>`)}</div><//>`;
+  }
   return html`<${Card} id="store" title="Members of the store" tools=${why}>
     <${Table} label="Members of the store" columns=${["Member", "Role", "Term", "Log", "Commit", "Behind", "Lead"]}>
       ${members.map(([id, { role, term, last, commit, lags }]) => html`<tr key=${id}>

@@ -1,9 +1,9 @@
 // Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
 
 import { Component } from "./preact.min.js";
-import { all, byName, model, now, shown, update, whole } from "./model.js";
+import { all, byName, hasApi, model, now, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
-import { shownHosts } from "./states.js";
+import { hasTables, shownHosts } from "./states.js";
 import { actingHost } from "./why.js";
 
 const MOST_LINKS = 100;
@@ -103,7 +103,8 @@ export class LiveMap extends Component {
     const known = machines();
     const zones = [...new Set(known.map((one) => one.zone).filter(Boolean))].sort(byName);
     const acting = shown()[`host/${actingHost()}`]?.machine;
-    const states = MapModel.group(shownHosts(), (host) => host.machine);
+    const hosts = shownHosts();
+    const states = MapModel.group(hosts, (host) => host.machine);
     const drawn = some(known).map((one) => ({ ...one, states: states.get(one.name), acts: one.name === acting, shade: zones.indexOf(one.zone) % SHADES }));
     const own = new Set(drawn.filter((one) => one.own).map((one) => one.name));
     const needed = ({ a, b, rate, lost, forth, back }) => {
@@ -121,7 +122,8 @@ export class LiveMap extends Component {
     links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
     this.map.tray = this.props.tray;
     this.map.strict = Boolean(this.props.fills) && !PHONE.matches;
-    this.map.room = this.map.strict ? this.base.parentElement.clientHeight : innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0);
+    this.map.room = this.map.strict ? this.base.parentElement.clientHeight : innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0)
+      - (!hasApi() && hasTables(hosts) ? 100 + 36 * Math.min(hosts.length, 7) : 0); // the tables below are to be seen with it
     this.map.show(drawn, links, this.dots(links), notes);
     this.move();
   }

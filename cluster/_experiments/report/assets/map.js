@@ -95,12 +95,11 @@ class ClusterMap {
 
   // Returns whether the content of a card needs more height. Cards never shrink again, so that the map stays calm.
   grow(cards) {
-    const cramped = cards.filter(([card]) => card.scrollHeight > card.clientHeight && card.clientHeight > 0);
     const before = JSON.stringify([...this.needs]);
-    for (const [card, machine] of cramped) {
+    for (const [{ lastChild, offsetHeight }, machine] of cards) {
       const kind = MapLayout.kindOf(machine);
-      const height = (card.scrollHeight + card.offsetHeight - card.clientHeight + 1) / this.unit;
-      this.needs.set(kind, Math.max(this.needs.get(kind) ?? 0, height));
+      const height = lastChild.offsetTop + lastChild.offsetHeight + 0.4 * this.unit + 3; // with padding and borders
+      if (kind !== "bare" && offsetHeight > 0 && height > offsetHeight + 1) this.needs.set(kind, Math.max(this.needs.get(kind) ?? 0, height / this.unit));
     }
     return before !== JSON.stringify([...this.needs]);
   }
@@ -135,6 +134,7 @@ class ClusterMap {
     [this.arranged, this.shape] = [key, shape];
     for (const node of this.nodes.values()) node.drawn = "";
     this.frame.style.fontSize = "";
+    this.frame.classList.toggle("few", width > 700 && machines.length <= 8 && machines.every((machine) => MapCards.soleHost(machine)));
     this.unit = parseFloat(getComputedStyle(this.frame).fontSize);
     const { strict, needs } = this;
     for (;; this.unit -= 1) {

@@ -45,7 +45,7 @@ const MapCards = {
     for (const line of machine.lines || []) this.add(card, "span", "", line);
     if (!sole) this.processes(this.add(card, "span", "map-processes"), machine);
     const tally = timers.find((timer) => timer.tally)?.tally;
-    if (tally) this.votes(this.add(card, "span", "map-line"), tally);
+    if (tally) this.votes(this.add(card, "span", "map-line"), tally, sole ? !note && head : card.lastChild);
     for (const timer of timers.slice(0, tally ? 1 : 2)) this.timer(card, timer);
     if (machine.node) this.pods(this.add(card, "span", "map-pods"), machine, Math.max(1, rows - Math.min(2, timers.length) - (machine.role ? 2 : machine.node.why ? 1 : 0)));
   },
@@ -56,9 +56,10 @@ const MapCards = {
     if (truth && !differs) this.add(note, "span", "map-truth", truth.replace("kubelet ", ""));
   },
 
-  votes(line, { granted, refused, voters }) {
+  // `place` gets a sign for each voter, if the card has room for that.
+  votes(line, { granted, refused, voters }, place) {
     this.add(line, "span", "map-tally", `votes: ${granted}, needs ${Math.floor(voters / 2) + 1}`);
-    this.add(line, "span", "map-votes", "✓".repeat(granted) + "✕".repeat(refused) + "?".repeat(Math.max(0, voters - granted - refused)));
+    if (place) this.add(place, "span", "map-votes", "✓".repeat(granted) + "✕".repeat(refused) + "?".repeat(Math.max(0, voters - granted - refused)));
   },
 
   processes(line, { processes, zone, shade, node, role }) {

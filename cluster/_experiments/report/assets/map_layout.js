@@ -21,7 +21,7 @@ class MapLayout {
 
   // Cards of one kind have one size.
   static kindOf(machine) {
-    if (machine.own) return machine.states?.length ? "own" : "bare";
+    if (machine.own) return machine.states?.length ? `own:${machine.name.replace(/\d+$/, "")}` : "bare";
     return MapCards.soleHost(machine) ? "member" : machine.node ? `node${machine.role ? " of master" : ""}` : machine.role ? "master" : "other";
   }
 
@@ -39,7 +39,8 @@ class MapLayout {
     const ems = this.sizesInEm(own, width / unit, inRows ? others.length - ring.length : 0, members.length);
     for (const machine of machines) {
       const kind = MapLayout.kindOf(machine);
-      this.sizes.set(machine.name, [ems[kind][0], Math.max(ems[kind][1], needs.get(kind) ?? 0) + tray(machine)].map((size) => Math.ceil(size * unit)));
+      const [across, least] = ems[kind.split(":")[0]];
+      this.sizes.set(machine.name, [across, Math.max(least, needs.get(kind) ?? 0) + tray(machine)].map((size) => Math.ceil(size * unit)));
     }
     const outside = [...others.filter((machine) => !ring.includes(machine)), ...own];
     const oval = [outside.filter((machine) => machine.added), own, []].find((some) => some.length <= MapLayout.MOST_IN_OVAL);
@@ -49,7 +50,7 @@ class MapLayout {
     this.placeRows(rows, gap);
     if (oval.length) this.placeOval(oval, this.height + gap, 0);
     const below = this.height;
-    this.height = ring.length ? this.placeRing(ring, members.length, Math.floor(Math.min(room - below, (below ? 28 : 44) * unit))) : 0;
+    this.height = ring.length ? this.placeRing(ring, isAlone ? 1 : members.length, Math.floor(Math.min(room - below, (below || (isAlone && this.narrow) ? 28 : 44) * unit))) : 0;
     this.placeRows(rows, this.height + (ring.length ? gap : 6));
     const top = this.height && this.height + gap;
     if (oval.length) this.placeOval(oval, top, room - top - 1);
@@ -69,7 +70,7 @@ class MapLayout {
     const columns = Math.ceil(inRows / Math.ceil(inRows / Math.floor(width / 14.3)));
     const node = [inRows ? Math.min(17.5, width / columns - 0.5) : 17.5, 4.1 + 1.42 * this.podRows];
     const master = [inRows && members < 5 ? 18.6 : Math.min(17.5, width / 3 - 0.6), 8.2];
-    return { bare, own: showing, member: [14.6, 6.9], master, node, "node of master": [17.5, node[1]], other: [Math.min(17, node[0]), 5.5] };
+    return { bare, own: showing, member: [13.9, 6.9], master, node, "node of master": [17.5, node[1]], other: [Math.min(17, node[0]), 5.5] };
   }
 
   largest(machines) {
@@ -98,11 +99,14 @@ class MapLayout {
     // Two rows are the lowest way to keep the links of five or six cards apart.
     const upper = Math.ceil(ring.length / 2);
     const twoRows = [ring.map((_, n) => (n < upper ? n / (upper - 1) : 1 - (n - upper + (ring.length % 2) / 2) / (upper - 1))), ring.map((_, n) => (n < upper ? 0 : 1))];
-    let height = Math.max(tallest + 16, ring.length < 3 ? 0 : ring.length < 4 ? Math.min(wanted, 3.4 * tallest) : wanted);
-    const shapes = [...bent, square, ...(ring.length > 3 && !this.narrow ? [twoRows] : [])];
+    let height = Math.max(tallest + 16, ring.length < 3 ? 0 : ring.length < 4 ? Math.min(wanted, 4 * tallest) : wanted);
+    // Cards that are half as wide as the map stand in two columns, below the first if their number is odd.
+    const level = (n) => Math.min(n, ring.length - n - (1 - (ring.length % 2)));
+    const twoColumns = [ring.map((_, n) => (ring.length % 2 && !n ? 0.5 : n <= (ring.length - 1) / 2 ? 1 : 0)), spread(ring.map((_, n) => level(n)))];
+    const shapes = [...bent, square, ...(ring.length > 3 && !this.narrow ? [twoRows] : []), twoColumns];
     const fitting = () => shapes.find((shares) => !touch(placed(shares, height)));
     while (!fitting() && height < 8 * tallest) height += 8;
-    placed(fitting() || bent[0], height).forEach((place, n) => this.places.set(ring[n].name, place));
+    placed(fitting() || twoColumns, height).forEach((place, n) => this.places.set(ring[n].name, place));
     return Math.round(height);
   }
 

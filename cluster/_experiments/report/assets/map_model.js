@@ -20,7 +20,8 @@ const MapModel = {
     const podsOn = this.group(pods, (pod) => pod.node);
     // Only a DaemonSet that tolerates the masters' taint can lack a pod there.
     const onMasters = new Set(masters.flatMap(({ name }) => podsOn.get(name) || []).map((pod) => this.workloadOf(pod)));
-    const running = timers.map((timer) => this.timer(timer, time)).sort((a, b) => a.rank - b.rank || a.left - b.left);
+    const alone = new Set(machines.filter((machine) => MapCards.soleHost(machine)).map(({ name }) => name));
+    const running = timers.map((timer) => this.timer(timer, time, alone.has(timer.machine))).sort((a, b) => a.rank - b.rank || a.left - b.left);
     const evictions = new Map(running.filter(({ name }) => name === "toleration").map((timer) => [timer.about, timer]));
     const timersOn = this.group(running.filter(({ name }) => name !== "toleration"), (timer) => (timer.name === "node-grace" ? timer.about : timer.machine));
     for (const machine of machines) {
@@ -94,11 +95,11 @@ const MapModel = {
     return ready && !leaving ? "" : runs ? "runs" : "may run";
   },
 
-  timer(timer, time) {
+  timer(timer, time, isOnSmallCard) {
     const { host, name, due, all, votes, voters } = timer;
     const left = Math.max(0, due - time);
     const component = name === "lease" || name === "takeover" ? `${MapCards.label(host)} ` : "";
-    const outcome = votes ? "tries again" : this.OUTCOMES[name];
+    const outcome = votes ? "tries again" : isOnSmallCard && name === "election" ? "times out" : this.OUTCOMES[name];
     const text = `${component}${outcome}${left ? ` in ${left.toFixed(left < 2 ? 2 : left < 20 ? 1 : 0)} s` : " soon"}`;
     const tally = votes && { granted: Object.values(votes).filter(Boolean).length, refused: Object.values(votes).filter((vote) => !vote).length, voters };
     return { ...timer, left, text, tally, share: all > 0 ? Math.min(1, left / all) : 0, rank: component ? 1 : 0 };

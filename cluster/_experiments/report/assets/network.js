@@ -7,6 +7,7 @@ const Network = {
     this.m = messages;
     const mapOfMachines = (canvas) => new ClusterMap(canvas, ({ machine }) => Chains.askOfMachine(machine), { linkButtons: false });
     this.map = Clusters.names.length ? new ClusterMap($("network-canvas")) : mapOfMachines($("network-canvas"));
+    if (Object.keys(head.states.hosts).length && !State.nodes.length) this.map.room = 340; // their tables are to be seen with it
     this.trail = 0;
     // In a federation the first map has the clusters, and each cluster has another for its machines.
     this.parts = Clusters.names.map((name) => {

@@ -1,8 +1,10 @@
 // Draws the hosts' states: single values on a card, and lists and dicts in tables. Everything is put in as text.
 
 const StateDrawing = {
-  LONGEST_OLD_VALUE: 14,
-  LONGEST_IN_CELL: 14,
+  LONGEST_CHANGE: 18, // characters of an old and a new value together
+  WIDEST_CELL: 8, // em, unless all columns fit anyway
+  PADDING: 0.8,
+  ruler: null,
   WHOLE_LOG: 14, // The cells of a log of up to so many items get narrower, so that all of it can be seen.
 
   add(parent, tag, className = "", textContent = "") {
@@ -35,7 +37,7 @@ const StateDrawing = {
         continue;
       }
       this.add(value, "span", "state-name", `${field.name} `);
-      if (isFresh && field.was.length + field.text.length <= this.LONGEST_OLD_VALUE + 2) {
+      if (isFresh && field.was !== "–" && field.was.length + field.text.length <= this.LONGEST_CHANGE) {
         this.add(value, "span", "state-old", `${field.was}→`);
       }
       this.add(value, "b", "", field.text);
@@ -50,7 +52,7 @@ const StateDrawing = {
     return [name, ...view.fields.filter((field) => !StateModel.isRow(field)).map(line)].join("\n");
   },
 
-  cell(parent, table, row, key, isOdd) {
+  cell(parent, table, row, key, { isOdd, fits }) {
     const { cell, fresh, was } = row.entryAt(key);
     const place = `${row.host.name}: ${table.name} ${table.keyed ? key : `at ${key}`}`;
     const element = this.add(parent, "td");
@@ -66,36 +68,62 @@ const StateDrawing = {
     const box = this.add(element, "div", `state-cell ${looks.join(" ")}${fresh && row.host.marks ? " is-fresh" : ""}`);
     const { head, rest, text, colour } = cell ?? was;
     this.paint(box, colour);
-    this.add(box, "b", "", head);
-    if (rest) this.add(box, "span", "", rest);
-    if (cell && was && (!table.keyed || (fresh && row.host.marks)))
-      this.add(box, "s", "", `${was.head} ${was.rest}`.trim());
+    this.add(box, "b", "", StateModel.shortened(head));
+    if (fits(rest)) this.add(box, "span", "", StateModel.shortened(rest));
+    const old = was && `${was.head} ${was.rest}`.trim();
+    if (cell && was && (!table.keyed || (fresh && row.host.marks))) {
+      this.add(box, "s", "", StateModel.shortened(fits(old) ? old : was.head));
+    }
     box.title = [`${place} is ${text}`, ...looks].join(", ") + (cell && was ? `; it was ${was.text}` : "");
     box.dataset.place = place;
     if (!table.isOutline) box.tabIndex = -1;
   },
 
-  // Returns the widths in em of the hosts' names and of a cell, and the columns that fit into `room`.
-  measure(table, room) {
-    const cells = table.rows.flatMap((row) => (table.keys ?? []).map((key) => row.entryAt(key).cell)).filter(Boolean);
-    const longest = (texts, most) => Math.min(most, Math.max(0, ...texts.map((text) => text.length)));
-    const texts = [...cells.flatMap(({ head, rest }) => [head, rest]), ...(table.keyed ? table.keys : [])];
-    const isTall = cells.some(({ rest }) => rest);
-    const nameLength = longest(
-      table.rows.map(({ host }) => host.name),
-      16,
-    );
-    const names = Math.max(5.6, 0.62 * nameLength + 0.7);
-    const count = table.keyed ? table.keys.length : StateModel.end(table);
-    const natural = Math.max(count < 100 || table.keyed ? 1.9 : 2.25, 0.58 * longest(texts, this.LONGEST_IN_CELL) + 0.85);
-    const squeezed = (room - names) / Math.max(1, count);
-    const isWhole = count <= this.WHOLE_LOG && squeezed >= Math.max(1.6, natural * (table.keyed ? 0.8 : 0.5));
-    const cell = isWhole ? Math.min(natural, squeezed) : natural;
-    const most = isWhole ? count : Math.max(1, Math.floor((room - names) / cell));
-    return { names, cell, isTall, columns: StateModel.columns(table, most) };
+  // Returns the width in em of the widest of some texts.
+  widest(texts, weight) {
+    this.ruler ??= document.createElement("canvas").getContext("2d");
+    this.ruler.font = `${weight} 16px ${getComputedStyle(document.body).fontFamily}`;
+    return Math.max(0, ...[...new Set(texts)].map((text) => this.ruler.measureText(text).width / 16));
   },
 
-  head(element, table, { names, cell, columns }) {
+  // Returns the widths in em of the hosts' names and of a cell, the columns that fit into `room`, and how texts are shortened.
+  measure(table, room) {
+    const cells = table.rows.flatMap((row) => (table.keys ?? []).map((key) => row.entryAt(key).cell)).filter(Boolean);
+    const count = Math.max(1, table.keyed ? table.keys.length : StateModel.end(table));
+    const names = Math.min(room / 3, this.widest([table.name, ...table.rows.map(({ host }) => host.name)], 700) + 1.6);
+    const share = (room - names) / count;
+    const widthOf = (texts, weight) =>
+      this.widest(
+        texts.map((text) => StateModel.shortened(text)),
+        weight,
+      ) + this.PADDING;
+    const hasLongKeys = table.keyed && widthOf(table.keys, 700) > share;
+    const label = (key) => (hasLongKeys ? StateModel.initials(key) : `${key}`);
+    const heads = widthOf(
+      cells.map(({ head }) => head),
+      700,
+    );
+    const keys = table.keyed ? this.widest(table.keys.map(label), 700) + 0.4 : count < 100 ? 1.9 : 2.25;
+    const content = Math.max(
+      1.9,
+      heads,
+      keys,
+      widthOf(
+        cells.map(({ rest }) => rest),
+        400,
+      ),
+    );
+    const natural = Math.min(content, Math.max(this.WIDEST_CELL, Math.min(2 * this.WIDEST_CELL, share)));
+    const isWhole = count <= this.WHOLE_LOG && share >= Math.min(natural, table.keyed ? 0.85 * natural : heads);
+    const cell = isWhole ? Math.min(natural, share) : natural;
+    const most = isWhole ? count : Math.max(1, Math.floor((room - names) / cell));
+    // A letter or two of a second line would say nothing.
+    const fits = (text) => Boolean(text) && (cell >= 4 || widthOf([text], 400) - 0.3 <= cell);
+    const isTall = cells.some(({ rest }) => fits(rest));
+    return { names, cell, isTall, label, fits, columns: StateModel.columns(table, most) };
+  },
+
+  head(element, table, { names, cell, columns, label }) {
     const head = this.add(element, "tr", "state-keys");
     const corner = this.add(head, "th", "", table.name);
     Object.assign(corner, { scope: "col", title: table.name }).style.width = `${names}em`;
@@ -104,11 +132,11 @@ const StateDrawing = {
       const fits =
         table.keyed || 0.66 * `${key}`.length <= cell || !columns[n - 1] || (key % 3 === 0 && columns[n - 2]);
       const isDisputed = key !== null && StateModel.isDisputed(table, key);
-      const label = this.add(head, "td", `${isDisputed ? "disputed" : ""} ${table.keyed ? "key" : "index"}`);
-      this.add(label, "span", "", key !== null && fits ? key : "").title = isDisputed
+      const place = this.add(head, "td", `${isDisputed ? "disputed" : ""} ${table.keyed ? "key" : "index"}`);
+      this.add(place, "span", "", key !== null && fits ? label(key) : "").title = isDisputed
         ? `${key}: the hosts differ`
         : (key ?? "");
-      label.style.width = `${key === null ? Math.min(1.2, cell / 2) : cell}em`;
+      place.style.width = `${key === null ? Math.min(1.2, cell / 2) : cell}em`;
     });
   },
 
@@ -132,7 +160,7 @@ const StateDrawing = {
       const line = this.add(element, "tr", row.host.halted ? "is-halted" : "");
       this.rowHead(line, row);
       columns.forEach((key, n) => {
-        if (key !== null) this.cell(line, table, row, key, odd[n].has(row));
+        if (key !== null) this.cell(line, table, row, key, { isOdd: odd[n].has(row), fits: sizes.fits });
         else this.add(line, "td", "gap", row.length > (columns[n - 1] ?? 0) ? "…" : "");
       });
     }
@@ -182,7 +210,7 @@ const StateDrawing = {
 
   // Draws the tables of these hosts, unless they are as they were.
   tables(parent, hosts) {
-    const room = (parent.clientWidth || 600) / Number.parseFloat(getComputedStyle(parent).fontSize) - 0.4;
+    const room = (parent.clientWidth || 600) / Number.parseFloat(getComputedStyle(parent).fontSize) - 0.6;
     const drawn = JSON.stringify([room, hosts]);
     if (drawn === parent.drawnStates) return;
     if (!parent.drawnStates) this.listen(parent);

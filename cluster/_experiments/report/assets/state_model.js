@@ -56,6 +56,15 @@ const StateModel = {
     return { ...field, host, keys, entryAt: (key) => entries.get(key) ?? {}, anchors: replaced ? [replaced[0]] : [] };
   },
 
+  // Long names differ in their numbers, which a narrow cell would cut off. So "register-client-0/5" becomes "r-c-0/5".
+  shortened(text) {
+    return text.replace(/\S{9,}/g, (name) => this.initials(name));
+  },
+
+  initials(name) {
+    return /\d/.test(name) ? name.replace(/(\p{L})\p{L}+(?=[-_/])/gu, "$1") : name;
+  },
+
   isRow: (field) => "length" in field,
 
   // Returns a table for each list or dict of one name. Hosts of different `group`s are not compared.
