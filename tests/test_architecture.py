@@ -660,7 +660,7 @@ REAL_BY_NATURE = (
     "cluster/_entrances/gym/state.py",
     "cluster/_course/maelstrom/",
     "cluster/_entrances/testing/",
-    *(f"cluster/_entrances/ui/{name}.py" for name in ("guards", "live", "runs", "server")),
+    *(f"cluster/_entrances/ui/{name}.py" for name in ("earlier_states", "guards", "live", "runs", "server")),
     "cluster/_containers/images/credentials.py",
     "cluster/_containers/images/layer.py",
     "cluster/_containers/images/layer_build.py",

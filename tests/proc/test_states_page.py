@@ -1,6 +1,7 @@
 """The drawing of states and the fit of the map, in a headless Chromium."""
 
 import json
+from importlib import resources
 
 import pytest
 
@@ -8,7 +9,7 @@ from cluster._entrances.ui.asset_files import asset_files
 from tests.proc.harness import PATIENCE, Shell, running
 from tests.proc.test_simulated_cluster import WEB, simulated
 from tests.proc.test_simulated_page import CUT_OFF, SMALLEST_TEXT
-from tests.proc.test_ui import MARKUP, Tab, serving
+from tests.proc.test_ui import AXE, MARKUP, Tab, serving
 
 pytestmark = pytest.mark.proc
 
@@ -89,7 +90,7 @@ def assert_shows_the_overwritten_entry(tab):
     assert tab.ask("document.querySelectorAll('.state-cell.conflicting').length") == 2
     tab.sees("[data-name=server-0]", MARKUP[:30])
     tab.ask("document.querySelector('.state-cell').focus()")
-    tab.sees(".state-detail", MARKUP)
+    tab.sees(".state-detail", MARKUP.partition("\u202e")[0] + "\\u202e")
     assert not tab.ask("!!document.querySelector(':is(.map, .state-tables) img')")
     assert not tab.ask("document.querySelector('.map').outerHTML.includes('tr0ub4dor')")
     assert tab.errors == []
@@ -106,6 +107,11 @@ def test_a_late_page_draws_states_and_follows_the_time_both_ways(tab, tmp_path):
         shell.run("time", "back", "--at", "0.01s")
         tab.sees("[data-name=server-1] .state-values:not(.is-halted)", "follower")
         assert tab.ask(ROWS) == ["1 1"] * 3
+        shell.run("time", "step", "5s")
+        tab.key("Escape")
+        tab.sees("#states .overwritten")
+        tab.ask((resources.files("axe_core_python") / "axe.min.js").read_text("utf-8") + ";0")
+        assert tab.ask(AXE) == []
 
 
 def test_real_processes_are_drawn_alike(tab, tmp_path):

@@ -48,6 +48,7 @@ from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import read_latest
 from cluster._world.proc.supervisor.control_protocol import STATES, call_blocking
 from cluster._world.rpc import Rpc
+from cluster._world.shown_states import UP
 from store.client.client import StoreClient
 
 TICK = 0.1
@@ -410,7 +411,8 @@ class Connection:
     def _as_shown(self, member: str) -> dict[str, Any]:
         """Returns the status of a member from its state. A question would be among the messages that a class reads."""
         state = self._picture.states.latest.get(member, {})
-        fields = {name: state[name] for name in ("role", "term", "commit") if name in state}
+        lasting = ("role", "term", "commit") if state.get(UP) else ("term", "commit")
+        fields = {name: state[name] for name in lasting if name in state}
         if "log" in state:
             fields["last"] = state.get("last_index", len(state["log"]))
         return {"role": "replica" if self._picture.engine == "eventual" else "follower", **fields}

@@ -108,6 +108,7 @@ def report_in_pieces(
     del shown  # the parts of a long run's page are large, so each gives its memory to the next
     drawn = _counterexample_drawings(run, verdict, limits)
     header["states"] = state_frames(run)
+    showing = set(header["states"]["hosts"])
     header["opens"] = _opening_time(run, explanation, bands) if around is None else around
     if excerpt.periods:
         edges = [0.0, *chain.from_iterable(excerpt.periods), run.meta.seconds]
@@ -149,7 +150,7 @@ def report_in_pieces(
         "hosts": len(timelines),
         "rules": _own_rules(timelines),
         "roles": any(host.roles for host in timelines),
-        "log_terms": any(host.log_terms for host in timelines),
+        "log_terms": any(host.log_terms for host in timelines if host.name not in showing),
         "logs": any(host.logs for host in timelines),
         "terms": hosts.leaders_by_term(timelines),
         "records": len(run.records),

@@ -16,7 +16,7 @@ _MOST_PARTS = 8
 _COLOURS = ("c1", "c2", "c3", "c4", "c5", "c6", "c7")
 """The names of colours in theme.css."""
 _WORD_COLOURS = ("c1", "c4", "c5", "c6", "c3", "c7")
-"""There is no red and no green among them, because nobody has said which word is the good one."""
+"""There is no red and no green among them, because these would mark a word as good or bad."""
 _FIXED_COLOURS = {
     **{"leader": "leader", "candidate": "candidate", "pre-candidate": "candidate", "follower": "follower"},
     **{"True": "accent", "False": "down"},

@@ -18,7 +18,7 @@ from math import inf
 from operator import ne
 from typing import Any, NamedTuple
 
-from cluster._experiments.history.secret_values import Secrets
+from cluster._experiments.history.run import SecretFilter
 from cluster._experiments.report.state_texts import MAX_NAME, Cell, Palette, cell_of, parts_of, text_of
 from cluster._world.journal import Record
 from cluster._world.shown_states import STATE, UP, ShownStates, State
@@ -56,8 +56,8 @@ class _History:
 
 
 class StateViews:
-    def __init__(self, secrets: Secrets, kinds: Iterable[str]) -> None:
-        """`kinds` are those of the hosts, by which a list of their names is told from a log."""
+    def __init__(self, secrets: SecretFilter, kinds: Iterable[str]) -> None:
+        """`kinds` are those of the hosts, by which it distinguishes a list of their names from a log."""
         self._secrets = secrets
         self._kinds = {"store", *kinds}
         self._states = ShownStates()

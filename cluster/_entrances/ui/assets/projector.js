@@ -7,7 +7,7 @@ import { clock, html, sign } from "./parts.js";
 import { LargeSides } from "./sides.js";
 import { jump, playOrPause } from "./slider.js";
 import { StateTables, hasTables, shownHosts } from "./states.js";
-import { LiveMap } from "./topology.js";
+import { Census, LiveMap } from "./topology.js";
 
 // The latest fault or heal, or else a decision that has come after it.
 function justHappened() {
@@ -78,7 +78,7 @@ export class Projector extends Component {
     return html`<main class="projector ${isWide ? "wide-aside" : ""}">
       <p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${ago(now() - time)}:</span> `}<bdi>${capital(text)}</bdi>`}</p>
       <div class="stage"><${LiveMap} fills /></div>
-      <aside><${StateTables} hosts=${hosts} />
+      <aside><${Census} /><${StateTables} hosts=${hosts} />
         <${LargeSides} /></aside>
       <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap">${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
         ${keys().map(([key, name, does, press]) => html`<button key=${key} onClick=${press}><kbd>${name}</kbd> ${does}</button>`)}</div>

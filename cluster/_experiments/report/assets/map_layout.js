@@ -69,7 +69,7 @@ class MapLayout {
     // Rows of equal length, in which a card is at least 14 em wide.
     const columns = Math.ceil(inRows / Math.ceil(inRows / Math.floor(width / 14.3)));
     const node = [inRows ? Math.min(17.5, width / columns - 0.5) : 17.5, 4.1 + 1.42 * this.podRows];
-    const master = [inRows && members < 5 ? 18.6 : Math.min(17.5, width / 3 - 0.6), 8.2];
+    const master = [inRows && members < 5 ? 18.6 : Math.min(18.6, width / 3 - 0.6), 8.2];
     return { bare, own: showing, member: [13.9, 6.9], master, node, "node of master": [17.5, node[1]], other: [Math.min(17, node[0]), 5.5] };
   }
 
