@@ -70,7 +70,7 @@ const MapCards = {
     for (const { name, state, leads } of isFull ? [] : processes) {
       this.add(line, "span", `is-${state}${leads ? " leads" : ""}`, this.label(name, state) + (leads ? "★" : "")).title = `${name}: ${state}${leads ? ", elected" : ""}`;
     }
-    for (const taint of (!node?.differs && node?.taints) || []) this.add(line, "span", "map-taint", `taint ${taint}`);
+    for (const taint of (!node?.differs && node?.taints) || []) this.add(line, "span", "map-taint", taint).prepend(this.add(line, "i", "map-label", "taint "));
     if (zone) this.add(line, "span", `map-zone zone-${shade}`, `zone ${zone}`);
   },
 

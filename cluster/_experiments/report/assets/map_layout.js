@@ -8,10 +8,11 @@ class MapLayout {
   static POD_ROWS = [5, 4, 3, 2];
 
   // Returns the most generous layout that is no higher than `room`, or else the lowest. Only a `strict` one gives up rows of pods.
+  // Its cards are large, so it prefers a ring of the masters alone, which leaves room for their messages.
   static fitting(machines, options) {
     const tried = [];
     for (const podRows of MapLayout.POD_ROWS.slice(0, options.strict ? undefined : 1)) {
-      for (const hasRows of [false, true]) {
+      for (const hasRows of options.strict ? [true, false] : [false, true]) {
         tried.push(new MapLayout(machines, { ...options, podRows, hasRows }));
         if (tried.at(-1).height <= options.room) return tried.at(-1);
       }
