@@ -176,3 +176,10 @@ def test_the_map_makes_room_for_a_row_below_each_card(tab, tmp_path, kind, count
       tray: {{ height: () => 2, draw: (element, machine) => element.replaceChildren(machine.name) }},
     }}).show({json.dumps(machines)}, [])""")
     assert (tab.ask("document.querySelectorAll('.map-tray').length"), tab.ask(MISPLACED)) == (count, [])
+
+
+def test_the_map_of_a_stopped_cluster_does_not_wait_for_members_that_are_starting(tab, tmp_path):
+    with simulated(tmp_path, "--store", "eventual") as shell, serving(shell) as ui:
+        shell.run("time", "back", "--at", "0.001s")
+        open_projector(tab, ui)
+        tab.sees("[data-name=master-0]", "store-0")

@@ -191,6 +191,8 @@ class Connection:
             seen = await self._catch_up()
             self._picture.put("problem", None)
             async with asyncio.TaskGroup() as group:
+                if self._may_stand_still:
+                    await self._ask_members_briefly(group)
                 await self._follow_members(group)
                 group.create_task(self._follow_supervisor(seen, group))
                 for work in (self._follow_journals, self._each_second, self._expire, self.watches.run):
@@ -219,9 +221,21 @@ class Connection:
         self._recall_states()
         values = self._picture.world_states()
         self._note_power([each for each in events if values.get(each["data"].get("machine")) == {"down"}])
-        await self._ask_members()
+        if not self._may_stand_still:
+            await self._ask_members()
         self.show_round()
         return seen
+
+    @property
+    def _may_stand_still(self) -> bool:
+        """Whether a question to a member that is not ready may get neither an answer nor its timeout."""
+        return self.session.is_simulated and not self._is_repeated
+
+    async def _ask_members_briefly(self, group: asyncio.TaskGroup) -> None:
+        """Waits for the members' first answers in real time. Later ones are still taken."""
+        asking = group.create_task(self._ask_members())
+        waiting = group.create_task(sleep_in_real_time(STATUS_TIMEOUT))
+        await asyncio.wait((asking, waiting), return_when=asyncio.FIRST_COMPLETED)
 
     def _recall(self) -> None:
         """A timer of five minutes may have been noted long before. The journals are followed only from now on."""
