@@ -167,9 +167,13 @@ class Chooser:
     def intercept(self, message: InFlightMessage) -> bool:
         """Returns True if it has dealt with the message, and False if that is to be sent as usual."""
         wire: Wire = message[0]
-        moment = self._count(MESSAGE, wire.src, message[2], wire.link.dst)
+        key = MESSAGE, wire.src, message[2], wire.link.dst
+        number = self.counts[key] = self.counts.get(key, 0) + 1
         if self.sent is not None:
-            self.sent.add(moment, message)
+            self.sent.add(number, message)
+        if not (self._due or self.policy or self._on_messages or self._queues):  # as in a cluster that is only up
+            return False
+        moment = Moment(*key, number)
         chosen = self._choices_at(moment, message[8])
         if not (chosen or self._on_messages or self._queues):
             return False

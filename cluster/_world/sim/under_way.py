@@ -9,7 +9,7 @@ from itertools import count
 from operator import itemgetter
 from typing import Any, NamedTuple
 
-from cluster._world.choices import Moment
+from cluster._world.choices import MESSAGE, Moment
 from cluster._world.sim.host import InFlightMessage, SimNetwork, Wire
 from cluster._world.sim.loop import SimHandle, SimLoop
 
@@ -39,22 +39,27 @@ class SentMessages:
     def __init__(self, unarrived: Callable[[], Iterable[InFlightMessage]]) -> None:
         self.on_send: Callable[[Sent], None] | None = None
         self._unarrived = unarrived
-        self._sent: dict[tuple[str, int], Sent] = {}
+        self._sent: dict[tuple[str, int], tuple[int, InFlightMessage, int]] = {}
+        """The number, the message and its order. Few are ever asked for, so a `Sent` is made only then."""
         self._orders = count()
         self._most = 4 * _REMEMBERED
 
-    def add(self, name: Moment, message: InFlightMessage) -> None:
+    def add(self, number: int, message: InFlightMessage) -> None:
+        """`number` counts the messages of its kind on its link."""
         if len(self._sent) >= self._most:
             self._forget_old()
-        sent = self._sent[name.host, message[4]] = Sent(name, message, next(self._orders))
+        self._sent[message[0].src, message[4]] = number, message, next(self._orders)
         if self.on_send is not None:
-            self.on_send(sent)
+            self.on_send(self.of(message))
 
     def of(self, message: InFlightMessage) -> Sent:
-        return self._sent[message[0].src, message[4]]
+        wire: Wire = message[0]
+        number, _, order = self._sent[wire.src, message[4]]
+        return Sent(Moment(MESSAGE, wire.src, message[2], wire.link.dst, number), message, order)
 
     def get(self, sender: str, id: int) -> Sent | None:
-        return self._sent.get((sender, id))
+        known = self._sent.get((sender, id))
+        return None if known is None else self.of(known[1])
 
     def _forget_old(self) -> None:
         kept = {(message[0].src, message[4]) for message in self._unarrived()}
