@@ -38,6 +38,7 @@ from cluster._kubernetes.api.federation import names
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.session import Session, hides_faults
 from cluster._library.explanation.stored_secrets import add_decided
+from cluster._library.simulation.choosing import Choosing
 from cluster._library.simulation.client.clock import on_clock, sleep_in_real_time
 from cluster._library.simulation.control import FASTEST, TimeControl, state_of
 from cluster._library.simulation.files import simulated_time
@@ -112,6 +113,8 @@ class Connection:
         self._asked_at = -math.inf
         self.time: Mapping[str, Any] | None = None
         """The time of a simulated cluster, as the page's controls show it."""
+        self.steering: Mapping[str, Any] | None = None
+        """What can be chosen in a simulated cluster, and what has become of the earlier choices."""
         self._leash = ""
         self._is_repeated = self.world.layout.control in IN_PROCESS
         """Whether a link may repeat what this connection sends, which must then not depend on real time."""
@@ -268,9 +271,15 @@ class Connection:
             self._secrets.add_decisions(records)
         self._picture.records(now, records)
         if self.time is not None:
-            is_slow = self.time["stopped"] or (self.time["speed"] != FASTEST and float(self.time["speed"]) <= SLOW)
-            shows = is_slow and not self._picture.concealed
+            shows = self._is_slow and not self._picture.concealed
             self._picture.put("flights", self._flights.take(now, records, self._picture.machine_of) if shows else None)
+
+    @property
+    def _is_slow(self) -> bool:
+        """Whether single messages can be watched."""
+        if self.time is None:
+            return False
+        return bool(self.time["stopped"]) or (self.time["speed"] != FASTEST and float(self.time["speed"]) <= SLOW)
 
     def _renew(self) -> None:
         if self.world.is_connected() and (time := simulated_time(self.session.folder)) is not None:
@@ -363,7 +372,17 @@ class Connection:
         else:
             facts = await TimeControl(self.session).facts()
         self.time = cluster_time.shown(state_of(facts), has_other=facts["other"] is not None)
+        self.steering = None if self.in_gym else await self._read_choices()
         return float(facts["now"])
+
+    async def _read_choices(self) -> dict[str, Any]:
+        if self._is_repeated:
+            answer = call_blocking(self.world.layout.control, "choices")
+        else:
+            answer = await self.world.call("choices")
+        if not self._is_slow:  # nobody can read these, and only those that are held back stay long enough
+            answer = {**answer, "messages": [each for each in answer["messages"] if each["held"]], "arrived": None}
+        return Choosing(self.session, self._secrets).shown(answer)
 
     async def _each_second(self) -> None:
         """A question is an input of a simulated cluster, so one that stands still is not asked again. One that is

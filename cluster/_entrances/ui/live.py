@@ -61,6 +61,7 @@ class Live:
         self._timeline: tuple[float, object] | None = None
         """When a simulated cluster was started, and the outcome that it has left behind."""
         self.shown_time: bytes | None = None
+        self.shown_steering: bytes | None = None
         self._links: dict[MessageFilter, LinkMessages] = {}
         self._logs: dict[str, tuple[ComponentLog, deque[str]]] = {}
 
@@ -107,7 +108,8 @@ class Live:
     async def _follow_timeline(self, session: Session) -> None:
         """Forgets what a simulated cluster has gone back from, and all if the clock is now another cluster's."""
         facts = await TimeControl(session).facts() if session.is_simulated else None
-        self.shown_time = self.shown_time if facts else None
+        if not facts:
+            self.shown_time = self.shown_steering = None
         before, self._timeline = self._timeline, (facts["started"], facts["other"]) if facts else None
         if before == self._timeline:
             return
@@ -136,6 +138,11 @@ class Live:
         if shown is not None and shown != self.shown_time:
             self.shown_time, self.history.until = shown, max(now, self.history.until)
             self._notify()
+        if self._connection and self._connection.time:
+            steering = self._connection.steering and encode(self._connection.steering)
+            if steering != self.shown_steering:
+                self.shown_steering = steering or None
+                self._notify()
 
     def draft_changed(self) -> None:
         self._shown_draft = b""

@@ -142,10 +142,12 @@ class Operations:
         """All that a page is sent without asking."""
         runs = {f"run/{id}": encode(job.shown()) for id, job in self._jobs().items()}
         time = {"time": live.shown_time} if live.shown_time else {}
+        steering = {"steering": live.shown_steering} if live.shown_steering else {}
         return {
             **live.history.current,
             **runs,
             **time,
+            **steering,
             "span": encode(live.history.span()),
             "draft": live.shown_draft(),
         }

@@ -2,6 +2,7 @@
 
 import { Component } from "./preact.min.js";
 import { SPEEDS, control } from "./cluster_time.js";
+import { Lesson, hasLesson, lessonShows } from "./lesson.js";
 import { act, all, hasApi, mayChange, model, now, shown, strike, toPresent, update } from "./model.js";
 import { clock, html, sign } from "./parts.js";
 import { LargeSides } from "./sides.js";
@@ -76,10 +77,10 @@ export class Projector extends Component {
     const hosts = shownHosts();
     const isWide = !hasApi() && hasTables(hosts);
     return html`<main class="projector ${isWide ? "wide-aside" : ""}">
-      <p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${ago(now() - time)}:</span> `}<bdi>${capital(text)}</bdi>`}</p>
-      <div class="stage"><${LiveMap} fills /></div>
-      <aside><${Census} /><${StateTables} hosts=${hosts} />
-        <${LargeSides} /></aside>
+      ${hasLesson() ? html`<${Lesson} />` : html`<p id="sentence" role="status">${error ? html`${sign("fail")} ${error}` : html`${time >= 0 && html`<span class="when">${ago(now() - time)}:</span> `}<bdi>${capital(text)}</bdi>`}</p>`}
+      <div class="stage">${lessonShows("map") && html`<${LiveMap} fills />`}</div>
+      <aside>${lessonShows("workers") && html`<${Census} />`}${lessonShows("logs") && html`<${StateTables} hosts=${hosts} />`}
+        ${lessonShows("sides") && html`<${LargeSides} />`}</aside>
       <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap">${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
         ${keys().map(([key, name, does, press]) => html`<button key=${key} onClick=${press}><kbd>${name}</kbd> ${does}</button>`)}</div>
     </main>`;
