@@ -87,6 +87,6 @@ def test_the_projector_shows_pods_timers_and_votes_in_large_type(tmp_path):
         tab.until("document.querySelector('canvas').dataset.kinds.includes('raft.prevote')")
         tab.sees(".projector aside", "Minority")
         assert (tab.ask(SMALLEST_TEXT), tab.ask(CUT_OFF)) == (16, [])
-        tab.key("ArrowLeft")
+        tab.key("u")
         tab.until("!document.querySelector('.map-link.is-fail') && document.querySelector('.timer-toleration')")
         assert tab.errors == []

@@ -38,6 +38,15 @@ async def _step_message(session: Session) -> TimeState:
     return state if state.is_cut_short else with_events(await control.let_react(), *state.events[:1])
 
 
+async def _undo(control: TimeControl) -> TimeState:
+    try:
+        return await control.back()
+    except UsageError as error:
+        if error.place != "back":
+            raise
+        raise UsageError(error.args[0], status=1) from None  # its remedy is an argument that no button has
+
+
 async def carry_out(session: Session, verb: str, text: str, patience: float = STEP_LIMIT) -> dict[str, str]:
     """Does what `capstan time VERB TEXT` does. The page has a session of its own for this, since going back
     ends a session. A step looks for a decision for `patience` seconds."""
@@ -56,8 +65,10 @@ async def carry_out(session: Session, verb: str, text: str, patience: float = ST
             state = await control.state()
         case "back" if text in (MESSAGE, DECISIONS):
             state = await control.back(text)
+        case "back" if text:
+            state, words = await control.back(to=text), ["--at", text]
         case "back":
-            state, words = await control.back(to=text or None), ["--at", text] if text else []
+            state = await _undo(control)
         case "redo":
             state = await control.redo()
         case "compare":

@@ -17,7 +17,7 @@ from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._base.config import OWN_KEY_SPACE, ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.gym import moves
-from cluster._entrances.ui import cluster_time
+from cluster._entrances.ui import cluster_time, steering
 from cluster._entrances.ui.clients import Clients
 from cluster._entrances.ui.earlier_states import earlier_states
 from cluster._entrances.ui.flights import SLOW, Flights
@@ -115,6 +115,7 @@ class Connection:
         """The time of a simulated cluster, as the page's controls show it."""
         self.steering: Mapping[str, Any] | None = None
         """What can be chosen in a simulated cluster, and what has become of the earlier choices."""
+        self._is_outdated = asyncio.Event()
         self._leash = ""
         self._is_repeated = self.world.layout.control in IN_PROCESS
         """Whether a link may repeat what this connection sends, which must then not depend on real time."""
@@ -140,6 +141,7 @@ class Connection:
             "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons
         )
         shape = replace(shape, timers=spec.timers, add=spec.added, master_nodes=spec.master_nodes, kubelet=spec.kubelet)
+        shape = replace(shape, options=spec.store_options)
         if spec.addresses.private:
             shape = replace(shape, pod_network=spec.pod_network)
         if spec.federation is None:
@@ -358,31 +360,52 @@ class Connection:
         """The picture is renewed in real time, whatever the speed of a simulated cluster."""
         with on_clock(None):
             while True:
-                now = await self._read_time()
-                self._take_records(now)
-                self._picture.put("clients", bool(self.clients.wanted))
-                self._publish(now)
-                await asyncio.sleep(TICK)
+                self._is_outdated.clear()
+                if self._is_repeated or not self.session.is_simulated:
+                    self.look()
+                else:
+                    facts = await TimeControl(self.session).facts()
+                    self._take_time(facts, None if self.in_gym else await self.world.call("choices", page=True))
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(TICK):
+                        await self._is_outdated.wait()
 
-    async def _read_time(self) -> float:
+    def look(self) -> None:
+        """Renews the picture at once, or as soon as a simulator in another process has answered."""
+        control = self.world.layout.control
         if not self.session.is_simulated:
-            return self.world.time()
-        if self._is_repeated:  # an answer on the session's own link would fire its timers before those of others
-            facts = call_blocking(self.world.layout.control, "time")
+            self._draw(self.world.time())
+        elif self._is_repeated:  # an answer on the session's own link would fire its timers before those of others
+            facts = call_blocking(control, "time")
+            self._take_time(facts, None if self.in_gym else call_blocking(control, "choices", page=True))
         else:
-            facts = await TimeControl(self.session).facts()
-        self.time = cluster_time.shown(state_of(facts), has_other=facts["other"] is not None)
-        self.steering = None if self.in_gym else await self._read_choices()
-        return float(facts["now"])
+            self._is_outdated.set()
 
-    async def _read_choices(self) -> dict[str, Any]:
+    def _take_time(self, facts: Mapping[str, Any], prospect: Mapping[str, Any] | None) -> None:
+        self.time = cluster_time.shown(state_of(facts), has_other=facts["other"] is not None)
+        self.steering = None if prospect is None else self._worded(prospect)
+        self._draw(float(facts["now"]))
+
+    def _worded(self, prospect: Mapping[str, Any]) -> dict[str, Any]:
+        return steering.shown(prospect, Choosing(self.session, self._secrets), is_slow=self._is_slow)
+
+    def _draw(self, now: float) -> None:
+        self._take_records(now)
+        self._picture.put("clients", bool(self.clients.wanted))
+        self._publish(now)
+
+    async def follow(self, number: int) -> dict[str, Any]:
+        """Returns a read or a write of the user's with its messages."""
+        choosing = Choosing(self.session, self._secrets)
         if self._is_repeated:
-            answer = call_blocking(self.world.layout.control, "choices")
+            answer = call_blocking(self.world.layout.control, "choices", follow=number)
         else:
-            answer = await self.world.call("choices")
-        if not self._is_slow:  # nobody can read these, and only those that are held back stay long enough
-            answer = {**answer, "messages": [each for each in answer["messages"] if each["held"]], "arrived": None}
-        return Choosing(self.session, self._secrets).shown(answer)
+            with on_clock(None):
+                answer = await self.world.call("choices", follow=number)
+        for request in choosing.shown({**answer, "messages": []})["requests"]:
+            if request["number"] == number:
+                return dict(request)
+        raise UsageError("this request is no longer known")
 
     async def _each_second(self) -> None:
         """A question is an input of a simulated cluster, so one that stands still is not asked again. One that is

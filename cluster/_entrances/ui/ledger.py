@@ -96,11 +96,14 @@ class Ledger:
             cut.written(request.machine, value, request.began, now)
         self.count(request, ANSWERED, value)
 
-    def read(self, request: Request, value: Hashable, revision: int) -> None:
-        """Stale: the value had certainly been overwritten when the read began."""
+    def is_stale(self, request: Request, value: Hashable, revision: int) -> bool:
+        """Returns whether the value had certainly been overwritten when the read began."""
         began, highest = request.newest
         written = -math.inf if value is None else self._acknowledged.get((request.key, value), math.inf)
-        is_stale = written < began or 0 < revision < highest
+        return written < began or 0 < revision < highest
+
+    def read(self, request: Request, value: Hashable, revision: int) -> None:
+        is_stale = self.is_stale(request, value, revision)
         if cut := self._cut_of(request.key):
             cut.read(request.machine, value, request.began, is_local=request.row == LOCAL_READ, is_stale=is_stale)
         self.count(request, STALE if is_stale else ANSWERED, value)

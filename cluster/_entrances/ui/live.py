@@ -17,13 +17,13 @@ import yaml
 from cluster._base.cluster_names import HUB, cluster_of, in_world
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.ui import clicks, objects, requests
+from cluster._entrances.ui import clicks, objects, requests, steering
 from cluster._entrances.ui.connection import POLICIES, Connection
 from cluster._entrances.ui.draft import Click, Draft
 from cluster._entrances.ui.history import History, encode
 from cluster._entrances.ui.link_messages import LinkMessages
 from cluster._entrances.ui.placement import Placement
-from cluster._entrances.ui.strikes import OWN
+from cluster._entrances.ui.strikes import OWN, Command
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.execution.injector import describe_missed, out_of_reach
 from cluster._experiments.scenario.actions import ACTIONS
@@ -32,6 +32,7 @@ from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import name_of
 from cluster._library.connection.component_logs import ComponentLog
 from cluster._library.connection.session import Session, folder
+from cluster._library.injection.faults import heal_choices
 from cluster._library.messages.gym_rules import refuse_bodies_in_gym
 from cluster._library.objects.pods import container_of, kubelet_of
 from cluster._library.simulation import progress
@@ -62,6 +63,8 @@ class Live:
         """When a simulated cluster was started, and the outcome that it has left behind."""
         self.shown_time: bytes | None = None
         self.shown_steering: bytes | None = None
+        self._has_clients = False
+        """Whether the page's clients were on when a simulated cluster ended the connection."""
         self._links: dict[MessageFilter, LinkMessages] = {}
         self._logs: dict[str, tuple[ComponentLog, deque[str]]] = {}
 
@@ -74,7 +77,7 @@ class Live:
             self._closing = True
             self._task.cancel()
             await asyncio.wait((self._task,))
-            self._task, self._closing = None, False
+            self._task, self._closing, self._has_clients = None, False, False
             self._blind("Nothing was recorded: no page was open.")
 
     async def _stay_connected(self) -> None:
@@ -90,13 +93,15 @@ class Live:
                     await self._follow_timeline(session)
                     rpc = await session.rpc()
                     self._connection = Connection(session, rpc, self.picture, self._publish, self.draft_changed)
+                    if self._has_clients:
+                        self._connection.clients.switch(True)
                     await self._connection.run()
             except Exception as error:
                 while isinstance(error, ExceptionGroup):
                     error = error.exceptions[0]
                 if not isinstance(error, UsageError | StatusError | OSError):
                     logging.getLogger(__name__).exception("the connection to %s has failed", self.name)
-                self._blind(str(error))
+                self._lose_connection(error)
             finally:
                 self._connection = None
                 while self._links:
@@ -104,6 +109,20 @@ class Live:
             if self._closing:  # an error has taken the cancellation's place
                 return
             await asyncio.sleep(QUICK_RETRY if self._timeline and self.layout.is_up() else RETRY)
+
+    def _lose_connection(self, error: BaseException) -> None:
+        """A simulated cluster ends all connections when it goes back, which is no news for the user."""
+        lost, self._connection = self._connection, None
+        if lost is not None and self._timeline and not lost.world.is_connected() and self.layout.is_up():
+            self._has_clients = bool(lost.clients.wanted)
+            self._blind("The page connects to the cluster again.")
+        else:
+            self._blind(str(error))
+
+    def look(self) -> None:
+        """Renews the picture without waiting for its next turn."""
+        if self._connection is not None and self._connection.time and self._connection.world.is_connected():
+            self._connection.look()
 
     async def _follow_timeline(self, session: Session) -> None:
         """Forgets what a simulated cluster has gone back from, and all if the clock is now another cluster's."""
@@ -115,6 +134,7 @@ class Live:
             return
         is_same_cluster = facts is not None and before is not None and before[0] == facts["started"]
         since = facts["other"]["since"] if facts and is_same_cluster else -math.inf
+        self._has_clients &= is_same_cluster
         self.picture.forget_events(since)
         self._logs.clear()
         self.history.go_back(max(0.0, since) if facts else 0.0)
@@ -128,6 +148,7 @@ class Live:
         now, picture = self.history.until if self._timeline else time.time(), self.picture
         picture.lose_sight(now, healed=OWN)
         picture.put("problem", why)
+        self.shown_steering = None
         self._publish(now)
 
     def _publish(self, now: float) -> None:
@@ -139,9 +160,9 @@ class Live:
             self.shown_time, self.history.until = shown, max(now, self.history.until)
             self._notify()
         if self._connection and self._connection.time:
-            steering = self._connection.steering and encode(self._connection.steering)
-            if steering != self.shown_steering:
-                self.shown_steering = steering or None
+            shown = encode(self._connection.steering) if self._connection.steering else None
+            if shown != self.shown_steering:
+                self.shown_steering = shown
                 self._notify()
 
     def draft_changed(self) -> None:
@@ -254,11 +275,16 @@ class Live:
         ids = [fault.id for fault in await connection.refresh() if id in ("", fault.id)]
         if connection.in_gym:
             ids = [id for id in ids if id in connection.strikes.active]
-        commands = await connection.strikes.heal_each(ids)
+        commands: list[Command] = []
+        if not id and connection.session.is_simulated and not connection.in_gym:
+            ids = [each for each in ids if not each.startswith(f"{steering.FAULT}:")]
+            if await heal_choices(connection.world):
+                commands.append(("time", "choose", "heal:", "all"))
+        commands += await connection.strikes.heal_each(ids)
         command = "; ".join(clicks.command_line(self.name, *words) for words in commands)
         connection.rpc.host.note("click", {"command": command})
         await connection.refresh()
-        text = "healed" if ids else "nothing to heal"
+        text = "healed" if ids or commands else "nothing to heal"
         return {"text": "healed what this page broke" if connection.in_gym else text, "command": command}
 
     def _object(self, id: str, member: str) -> dict[str, Any]:

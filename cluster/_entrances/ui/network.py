@@ -9,6 +9,8 @@ from itertools import permutations, product
 from cluster._world.faults import Link, Rule
 
 CUT = "cut"
+CHOSEN = "a choice"
+"""The origin of a fault that is a choice in force."""
 MOST_WORKERS = 40
 """Of more, the links between each other are left out: a thousand have a million."""
 WORST_FIRST = (CUT, "partly cut", "lossy", "slow", "faulty")

@@ -28,6 +28,7 @@ from cluster._entrances.ui.live import Live
 from cluster._experiments.scenario import files
 from cluster._library.connection.session import SPEC, Session, folder
 from cluster._library.simulation import progress
+from cluster._library.simulation.choosing import Choosing
 from cluster._library.simulation.control import TimeControl
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
@@ -83,6 +84,7 @@ class Operations:
             "survive-faults": self._survive_faults,
             "gym-words": self._gym_words,
             "messages": self._messages,
+            "follow": self._follow,
             "why": self._why,
             "manifest": self._manifest,
             "log": self._log,
@@ -204,6 +206,11 @@ class Operations:
         name = body.member if body.member in live.picture.parts else live.name
         return await asyncio.to_thread(chain_in_cluster, name, body.id, body.at)
 
+    async def _follow(self, body: Body) -> dict[str, Any]:
+        if not body.id.isdecimal() or len(body.id) > 9:
+            raise UsageError("a request has a number", place="id")
+        return await self.live(body.cluster).connection.follow(int(body.id))
+
     async def _manifest(self, body: Body) -> dict[str, str]:
         return {"text": self.live(body.cluster).manifest(body.id, body.member)}
 
@@ -246,7 +253,9 @@ class Operations:
             progress.interrupt(where)
         async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
             if body.id != "save":
-                return await cluster_time.carry_out(session, body.id, body.text, self._patience(body.cluster))
+                result = await cluster_time.carry_out(session, body.id, body.text, self._patience(body.cluster))
+                self.live(body.cluster).look()
+                return result
             text = await TimeControl(session).scenario(_checked_name(body.name))
         return _save_as_new(body.name, text, session.folder)
 
@@ -257,12 +266,11 @@ class Operations:
 
     async def _choose(self, body: Body) -> dict[str, str]:
         """Makes the choice `text`. With `on`, the hosts of a stopped cluster then react to it."""
-        from cluster._library.simulation.choosing import Choosing
-
         async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
             sentence = await Choosing(session).make(body.text)
             if body.on:
                 await TimeControl(session).let_react()
+                self.live(body.cluster).look()
             return {"text": sentence, "command": clicks_command(session.name, "time", "choose", *body.text.split())}
 
     async def _switch_clients(self, body: Body) -> None:

@@ -6,6 +6,7 @@ cluster  problem  headline  latest  links  traffic  flights  sides  lastCut  hea
 
 from __future__ import annotations
 
+import re
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
@@ -31,6 +32,7 @@ MAX_TEXT = 1000
 FOLLOWS_FROM_FAULTS = ("strike", "heal", "process")
 HIDDEN = "not shown"
 """The state of every process while faults are concealed: that one is dead or frozen is a cause, not a symptom."""
+_MASTER = re.compile(r"\bmaster-\d+\b")
 _LAG_SECONDS, _LAG_ENTRIES = 3.0, 10
 """A member lags if it lacks what was committed so long ago, and so many entries. Members are asked once a second."""
 
@@ -89,6 +91,13 @@ class Picture:
         self.added, self.only_added = added, only_added
         self.put("cluster", {**cluster, "onlyAdded": True} if only_added else cluster)
 
+    def _as_on_cards(self, text: str) -> str:
+        """In a store that runs alone, the card of a machine has the name of its member."""
+        if not self.values.get("cluster", {}).get("storeAlone"):
+            return text
+        members = {machine: host for host, machine in self.machine_of.items() if host.startswith("store-")}
+        return _MASTER.sub(lambda name: members.get(name[0], name[0]), text)
+
     def take_changes(self) -> dict[str, Any]:
         if self.outdated:
             self.outdated = False
@@ -107,6 +116,8 @@ class Picture:
         group = _EVENT_GROUPS.get(type, 0)
         self._events[group] += 1
         slot = 3 * (self._events[group] % KEPT_EVENTS) + group
+        if type != "decision":  # those have the user's own words
+            text, about = self._as_on_cards(text), self._as_on_cards(about)
         event = {"time": now, "type": type, "text": text[:MAX_TEXT], "about": about, "origin": origin}
         if code:
             event["code"] = code
@@ -274,7 +285,8 @@ class Picture:
             if fault.id not in before and (fault.id, fault.since) not in self._announced:
                 earlier = fault.since and (self.catching_up or fault.since < now - 1)
                 self.event(fault.since or now, "strike", fault.text, "", fault.origin, "at" if earlier else "")
-            shown = {"text": fault.text, "hit": fault.hit, "until": fault.until, "origin": fault.origin}
+            text, hit = self._as_on_cards(fault.text), self._as_on_cards(fault.hit)
+            shown = {"text": text, "hit": hit, "until": fault.until, "origin": fault.origin}
             self.put(f"fault/{fault.id}", {**shown, "ids": list(fault.ids)} if fault.ids else shown)
         if before != after:
             if len(self.values.get("sides", ())) > 1:
@@ -295,12 +307,16 @@ class Picture:
             self.put("links", network.link_states(self.machine_of, self._faults))
             inner = {host: machine for host, machine in self.machine_of.items() if machine != BALANCER}
             self._sides = network.sides(inner, members, self._faults)
-        self.ledger.divide([side.machines for side in self._sides])
+        self.ledger.divide([] if self._has_chosen_cut() else [side.machines for side in self._sides])
+
+    def _has_chosen_cut(self) -> bool:
+        """A choice cuts hosts off and not their machines, so the page's clients are on no side of its cut."""
+        return any(fault.origin == network.CHOSEN and fault.effect for fault in self._faults)
 
     def _derive(self) -> None:
         if (latest := self._latest) is not None and latest is not self._worded:
             self._worded, text = latest, f"{latest[2]} {describe(latest[4], latest[5])}"
-            self.put("latest", {"time": latest[0], "text": text[:MAX_TEXT]})
+            self.put("latest", {"time": latest[0], "host": latest[2], "text": text[:MAX_TEXT]})
         members = self.members()
         for name, member in members.items():
             self.put(f"member/{name}", member)
@@ -314,9 +330,10 @@ class Picture:
         self._mark_cut(members)
         outside = ("",) if len(self._sides) == 1 else ()
         added = self._added_states()
+        ledger = Ledger() if self._has_chosen_cut() else self.ledger
         sides = [
             explain.describe_side(side, members, self.engine, added)
-            | explain_clients.describe_answers(self.ledger, side.machines + outside, is_cut=not outside)
+            | explain_clients.describe_answers(ledger, side.machines + outside, is_cut=not outside)
             for side in self._sides
         ]
         known = (self.values.get(f"object/Node//{machine}") for machine in sorted(set(self.machine_of.values())))
@@ -324,9 +341,10 @@ class Picture:
         not_ready = [node["name"] for node in nodes if node["tone"] != "ok"]
         zones = {node["name"]: node["zone"] for node in nodes}
         self.put("sides", [explain.with_warning(side) for side in sides])
-        self.put("healed", explain_clients.describe_healing(self.ledger.cut))
+        healed = explain_clients.describe_healing(self.ledger.cut)
+        self.put("healed", healed and healed | {"text": self._as_on_cards(healed["text"])})
         line = explain.headline(sides, len(self._faults), not_ready, self._troubles(), zones, self.engine)
-        self.put("headline", explain.with_stopped_hosts(line, added))
+        self.put("headline", explain.with_stopped_hosts(line | {"text": self._as_on_cards(line["text"])}, added))
 
     def _added_states(self) -> dict[str, str]:
         hosts = {name: self.values[f"host/{name}"] for name in self.machine_of}

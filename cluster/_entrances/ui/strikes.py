@@ -11,6 +11,7 @@ from typing import Any
 
 from cluster._base.chance import new_random
 from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.ui import steering
 from cluster._entrances.ui.draft import Click
 from cluster._entrances.ui.network import Fault
 from cluster._experiments.execution.injector import Injector, describe_missed, out_of_reach, undo
@@ -21,6 +22,7 @@ from cluster._library.connection.context import LiveContext
 from cluster._library.injection import faults as listing
 from cluster._library.injection.custody import SharedCustody
 from cluster._library.injection.fault_list import spec_of
+from cluster._library.simulation.choosing import Choosing
 from cluster._library.simulation.noting import note_boot
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
 from cluster._world.faults import NODE_RULES, Rule
@@ -106,6 +108,8 @@ class Strikes:
                 if row["id"] == name:
                     await listing.heal_row(self._context.session, row)
             return [("heal", name)]
+        if what == steering.FAULT:
+            return await self._end_choice(name)
         if what == "clock":
             await self._world.skew(name)
             return []
@@ -115,6 +119,13 @@ class Strikes:
         if what == "down":
             note_boot(self._world, name)
         return [("restart" if what == "down" else "resume", name)]
+
+    async def _end_choice(self, id: str) -> list[Command]:
+        for row in (await self._world.status()).get("choices", ()):
+            if row["id"] == id:
+                await Choosing(self._context.session).make(row["end"])
+                return [("time", "choose", *row["end"].split())]
+        raise UsageError("this fault is over already")
 
     async def heal_each(self, ids: Sequence[str]) -> list[Command]:
         """Heals the faults, and those that need the API last. An error is raised when all have been tried."""
@@ -151,7 +162,9 @@ class Strikes:
                 self._end(id)
         self._through_the_api = {f"held:{id}" for id, row in rows.items() if spec_of(row).is_stored}
         faults += [_held(row) if "parts" in row else _of_rule(row) for row in rows.values()]
-        faults += _unheld(status, [name for strike in self.active.values() for name in _stopped_by(strike)])
+        faults += steering.faults_of(status)
+        clicked = [name for strike in self.active.values() for name in _stopped_by(strike)]
+        faults += _unheld(status, [*clicked, *steering.stopped_hosts(status)])
         return [replace(fault, since=self._began.get(fault.id, fault.since)) for fault in faults]
 
 

@@ -98,6 +98,9 @@ class Choosing:
             {"text": Choice.from_row(each["choice"]).sentence(), "since": each["since"], "end": each["end"]}
             for each in answer["inForce"]
         ]
+        if chosen := answer.get("chosen"):
+            sentence = printable(self._secrets.in_text(Choice.from_row(chosen["choice"]).sentence()))
+            answer = {**answer, "chosen": {"text": sentence, "time": chosen["time"]}}
         return {
             **answer,
             "messages": list(map(self._message, answer["messages"])),

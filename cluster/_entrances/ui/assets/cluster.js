@@ -1,12 +1,18 @@
 // The first view: the map, the store, the Services, what each side of a cut can do, the faults in force, and the events.
 
+import { heal, steering } from "./choices.js";
+import { ChosenRequests } from "./chosen_requests.js";
 import { Gym } from "./gym.js";
-import { act, all, hasApi, mayChange, model, now, onlyAdded, shown, showsFederation, span, travel, whole } from "./model.js";
+import { Happened } from "./happened.js";
+import { hostTrays } from "./host_choices.js";
+import { all, hasApi, mayChange, model, now, onlyAdded, shown, showsFederation, span, travel, whole } from "./model.js";
 import { Card, Filter, Memo, Strike, Table, choose, clock, empty, html, matches, name, sign } from "./parts.js";
 import { Services } from "./services.js";
 import { LastCut, Sides, listed } from "./sides.js";
 import { StateTables, hasTables, shownHosts } from "./states.js";
+import { Keys, STEP_KEYS } from "./step_keys.js";
 import { Census, LiveMap } from "./topology.js";
+import { UnderWay } from "./under_way.js";
 import { FollowedChain } from "./why.js";
 
 const MOST_EVENTS = 60;
@@ -56,7 +62,7 @@ export function Faults() {
   return faults.length > 0 && html`<${Card} id="faults" title="Faults in force"><ul class="list">
     ${faults.map(([id, { text, hit, until, origin, ids = [] }]) => html`<li key=${id}>
       <div><b>${text}</b><p class="muted lines">${[hit, until && `${Math.max(0, Math.ceil(until - now()))} s left`, origin && `by ${origin}`, ids.length && `ID ${listed(ids)}`].filter(Boolean).join(" · ")}</p></div>
-      ${!model.past && html`<button disabled=${!mayChange()} aria-label="Heal ${text}" onClick=${() => act("heal", { id })}>Heal</button>`}
+      ${!model.past && html`<button disabled=${!mayChange()} aria-label="Heal ${text}" onClick=${() => heal(id)}>Heal</button>`}
     </li>`)}
   </ul><//>`;
 }
@@ -95,11 +101,16 @@ export function Events() {
   <//>`;
 }
 
-export const Cluster = ({ Prompt }) => html`<div class="columns overview">
+const Steering = () => steering() && html`<section id="steering" class="card ${hasApi() ? "" : "comes-first"}">
+  ${steering().isSlow && html`<p id="happened"><${Happened} /></p>`}<${UnderWay} /><${ChosenRequests} /></section>`;
+
+const stepKeys = () => (model.live.time && mayChange() && !model.past?.run ? STEP_KEYS : []);
+
+export const Cluster = ({ Prompt }) => html`<div class="columns overview"><${Keys} keys=${stepKeys} />
   <div class="stack">
     <${Card} id="network" title="Machines and links"
-      tools=${html`<span class="muted">Numbers: messages a second.${hasApi() ? " ★: elected." : ""}${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
+      tools=${html`<span class="muted">Numbers: messages a second.${hasApi() ? " ★: elected." : ""}${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} showsMessages tray=${hostTrays()} /><//>
     <${States} />${!onlyAdded() && html`<${Store} /><${LastCut} />`}
   </div>
-  <div class="stack"><${FollowedChain} />${Prompt && html`<${Prompt} />`}${hasApi() && html`<${Gym} />${!Prompt && html`<${Services} />`}`}${!onlyAdded() && html`<${Sides} />`}<${Faults} /><${Labs} /><${Events} /></div>
+  <div class="stack"><${FollowedChain} />${Prompt && html`<${Prompt} />`}${hasApi() && html`<${Gym} />${!Prompt && html`<${Services} />`}`}${!onlyAdded() && html`<${Sides} />`}<${Faults} /><${Steering} /><${Labs} /><${Events} /></div>
 </div>`;

@@ -1,5 +1,6 @@
 // The controls for the time of a simulated cluster (cluster_time.py).
 
+import { step } from "./choices.js";
 import { act, mayChange, model, toPresent, update } from "./model.js";
 import { Command, Text, html } from "./parts.js";
 
@@ -36,15 +37,17 @@ export function TimeControls() {
     ${time.stopped ? button("run", "Run", () => control("run")) : button("stop", "Stop", () => control("stop"))}
     <label>Speed <select id="time-speed" disabled=${disabled} value=${time.speed} onChange=${(event) => control("run", event.target.value)}>
       ${speeds.map((speed) => html`<option value=${speed}>${speed === "max" ? "as fast as it goes" : `${speed} ×`}</option>`)}</select></label>
-    ${button("message", html`<span class="needless">Next </span>message`, () => control("step", "message"))}
-    ${button("decision", html`<span class="needless">Next </span>decision`, () => control("step", "decision"))}
+    ${button("message-back", html`‹<span class="spoken"> Back by a message</span>`, () => step("back", "message"), "Back by a message (N)")}
+    ${button("message", "Message ›", () => step("step", "message"), "To the next message (M)")}
+    ${button("decision-back", html`‹<span class="spoken"> Back by a decision</span>`, () => step("back", "decision"), "Back by a decision (←)")}
+    ${button("decision", "Decision ›", () => step("step", "decision"), "To the next decision (→)")}
     ${button("second", "+1 s", () => control("step", "1s"))}
     <form onSubmit=${runUntil}><input id="time-until" name="condition" required disabled=${disabled} aria-label="Run until this condition holds"
       placeholder="Until: node worker-1 is NotReady" /></form>
     ${moment ? html`<button id="time-back" class="primary" disabled=${disabled} onClick=${() => control("back", moment)}>Go back to ${moment}</button>`
-      : button("undo", "Undo", () => control("back"), "Go back to the moment before the latest click or command that has changed something")}
+      : button("undo", "Undo", () => step("back", ""), "Go back to the moment before the latest click or command that has changed something (U)")}
     ${time.other && html`${button("compare", "Compare", compare, "Compare with the outcome that was left behind")}
       ${button("redo", "Redo", () => control("redo"), "Return to the outcome that was left behind")}`}
-    ${button("save", "Save", () => control("save"), "Write all faults and writes so far into a scenario file")}
+    ${button("save", "Save", () => control("save"), "Write all faults, writes and choices so far into a scenario file")}
   </div>`;
 }

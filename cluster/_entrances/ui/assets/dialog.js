@@ -2,12 +2,14 @@
 
 import { Component } from "./preact.min.js";
 import { Comparison } from "./cluster_time.js";
-import { mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
+import { HostChoices } from "./host_choices.js";
+import { cardName, mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
 import { titleOf } from "./federation.js";
 import { Messages } from "./messages.js";
 import { Asked, Lasting, Strike, Text, clock, empty, html, name, showLog, sign } from "./parts.js";
 import { SurviveActions } from "./survive.js";
 import { Processes, link, machines } from "./topology.js";
+import { MessagesBetween } from "./under_way.js";
 import { Why, subjectsOf } from "./why.js";
 import { scaling } from "./workloads.js";
 
@@ -31,7 +33,7 @@ function LinkActions({ a, b, clusters }) {
     <div class="choices">
       <${Choice} id="cut" title="Cut" fault=${{ partition: [a, b].map(target) }}>No message crosses.<//>
       ${[[a, b], [b, a]].map((between) => html`
-        <${Choice} title="Cut one way" fault=${{ partition: { between: between.map(target), oneWay: true } }}>${between[1]} gets nothing from ${between[0]}.<//>`)}
+        <${Choice} title="Cut one way" fault=${{ partition: { between: between.map(target), oneWay: true } }}>${cardName(between[1])} gets nothing from ${cardName(between[0])}.<//>`)}
     </div>
     <${Form} label="Make it slow" make=${(form) => lasting({ delay: { ...ends, by: `${form.get("by")}ms` } })}>
       <label><input name="by" type="number" min="1" max="60000" defaultValue="200" required /> ms of delay</label><//>
@@ -64,7 +66,7 @@ function MachineActions({ machine: id, inside }) {
   const others = known.filter((one) => one.name !== id);
   const zone = known.filter((one) => one.zone === machine.zone).map((one) => one.name);
   const member = (machine.role || machine.own) && machine.processes[0].name;
-  return html`<${Lasting} />
+  return html`<${HostChoices} machine=${machine} /><${Lasting} />
     <div class="choices">
       <${Choice} id="isolate" title="Cut off" fault=${{ isolate: id }}>It runs on, but reaches no other machine.<//>
       ${machine.zone && html`<${Choice} id="isolate-zone" title="Cut zone ${machine.zone} off" fault=${{ isolate: zone }}>Its nodes reach only each other.<//>`}
@@ -79,7 +81,7 @@ function MachineActions({ machine: id, inside }) {
     <${Processes} machine=${machine} />
     <details><summary>Cut it off together with others</summary>
       <${Form} label="Cut these off" make=${(form) => lasting({ isolate: [id, ...form.getAll("with")] })}>
-        ${others.map((one) => html`<label><input type="checkbox" name="with" defaultValue=${one.name} />${one.name}</label>`)}<//>
+        ${others.map((one) => html`<label><input type="checkbox" name="with" defaultValue=${one.name} />${cardName(one.name)}</label>`)}<//>
     </details>`;
 }
 
@@ -142,7 +144,8 @@ export class Dialog extends Component {
   render() {
     const { chosen } = model;
     const close = () => update({ chosen: null });
-    const [subject, Body] = chosen?.a ? [`${chosen.a} and ${chosen.b}`, LinkActions] : chosen?.machine ? [chosen.machine, MachineActions]
+    const [subject, Body] = chosen?.between ? [`Messages from ${chosen.between.map(cardName).join(" to ")}`, MessagesBetween]
+      : chosen?.a ? [`${cardName(chosen.a)} and ${cardName(chosen.b)}`, LinkActions] : chosen?.machine ? [cardName(chosen.machine), MachineActions]
       : chosen?.cluster ? [`Cluster ${chosen.cluster}`, ClusterActions] : chosen?.object ? [chosen.object, ObjectActions]
       : chosen?.comparison ? ["The two outcomes", Comparison] : chosen?.leader ? [`The leader of the ${chosen.leader}`, null] : chosen?.survive ? ["Does your application survive?", SurviveActions] : ["Apply a file", Apply];
     const inside = whole().federation && !chosen?.cluster && !chosen?.clusters && ((chosen?.inside ?? model.inside) || "hub");

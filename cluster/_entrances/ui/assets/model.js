@@ -9,6 +9,8 @@ export const model = {
   inside: "", // the one cluster of a federation that the views show: "hub" or a member
   chosen: null, // what the dialog is about; `inside` in it names the cluster of a machine or an object
   followed: null, // the chain of causes that the user steps through (why.js)
+  request: 0, // the number of the read or write that the user follows (chosen_requests.js)
+  showsAllMessages: false,
   lasting: "30s",
   notice: null,
   lost: "",
@@ -71,6 +73,7 @@ export const shown = (inside = model.inside) => partOf(whole(), inside);
 export const isMember = (inside = model.inside) => shown(inside) !== whole();
 export const onlyAdded = (state = shown()) => Boolean(state.cluster?.onlyAdded); // it has no store and no Kubernetes
 export const hasApi = (state = shown()) => !onlyAdded(state) && !state.cluster?.storeAlone;
+export const cardName = (machine) => (shown().cluster?.storeAlone && all("member/").find(([, each]) => each.machine === machine)?.[0]) || machine;
 export const showsFederation = () => Boolean(whole().federation) && model.inside !== "hub" && !isMember();
 const member = (inside = model.chosen?.inside ?? model.inside) => (isMember(inside) ? inside : "");
 export const span = () => model.past?.span || model.live.span || { since: 0, until: 0, marks: [] };
@@ -164,7 +167,26 @@ function insertSorted(keys, key) {
   keys.splice(low, 0, key);
 }
 
+const LONGEST_GAP = 2500; // milliseconds
+let gap = null; // {changes, timer}: what has come since a simulated cluster's picture went away
+
+function endGap() {
+  const { changes, timer } = gap;
+  clearTimeout(timer);
+  gap = null;
+  apply(Object.fromEntries(Object.entries(changes).filter(([key, value]) => value !== null || key in model.live)));
+}
+
+// Going back makes the picture anew. The old one stays until the new one is whole, unless that takes long.
 function receive(changes) {
+  const isLeaving = model.live.steering && !model.live.repeating && (changes.steering === null || changes.repeating);
+  if (isLeaving) gap ??= { changes: {}, timer: setTimeout(endGap, LONGEST_GAP) };
+  if (!gap) return apply(changes);
+  const next = { ...model.live, ...Object.assign(gap.changes, changes) };
+  if (next.headline && (next.steering || next.cluster?.gym) && !next.problem && !next.repeating) endGap();
+}
+
+function apply(changes) {
   parts.delete(model.live);
   if (changes.page?.member && !model.inside) update({ cluster: changes.page.cluster, inside: changes.page.member });
   const known = sortedKeys.get(model.live) || new Map();
@@ -192,6 +214,7 @@ export function connect() {
     socket.onclose = socket.onmessage = null;
     socket.close();
   }
+  if (gap) endGap();
   toPresent();
   update({ live: {}, lost: "", notice: null });
   socket = new WebSocket(`ws://${location.host}/stream`);

@@ -1,6 +1,6 @@
 // What each side of a cut can do, and what its clients get.
 
-import { act, isMember, mayChange, model, shown, travel } from "./model.js";
+import { act, cardName, isMember, mayChange, model, shown, travel } from "./model.js";
 import { Card, clock, empty, html, name, sign } from "./parts.js";
 
 const OUTCOMES = { answered: "ok", stale: "unknown", refused: "fail", "no answer": "fail" };
@@ -52,7 +52,7 @@ const Healed = ({ healed }) => html`<div class="side healed tone-${healed.tone}"
 </div>`;
 
 const namesOf = (side) =>
-  html`<p class="names">${name(listed(side.machines.length ? side.machines : side.members))}</p>`;
+  html`<p class="names">${name(listed(side.machines.length ? side.machines.map(cardName) : side.members))}</p>`;
 
 const Summary = ({ side, alone }) => html`
   <h3>${sign(toneOf(side))} ${side.title}</h3>
@@ -87,8 +87,8 @@ function AllSides({ sides }) {
 }
 
 function noteOnClients(areOn) {
-  if (!areOn) return "Clients write and read one key, from each master.";
-  const values = "The clients write in turn: m1#7 is the seventh write, made on master-1.";
+  if (!areOn) return `Clients write and read one key, from each ${shown().cluster?.storeAlone ? "member" : "master"}.`;
+  const values = `The clients write in turn: m1#7 is the seventh write, made on ${cardName("master-1")}.`;
   return isEventual() ? values : `${values} A serializable read asks no majority, so it may be stale.`;
 }
 
@@ -123,7 +123,7 @@ function staleShare({ ledger }) {
 // The room is scarce, so a side's answers take the place of the sentence about what it can do.
 function LargeSide({ side, alone }) {
   return html`<div class="side tone-${toneOf(side)}">
-    <b>${sign(toneOf(side))} ${side.title}</b>${!alone && html`<p class="name">${side.machines.join(", ")}</p>`}
+    <b>${sign(toneOf(side))} ${side.title}</b>${!alone && html`<p class="name">${(side.machines.length ? side.machines.map(cardName) : side.members).join(", ")}</p>`}
     ${hasAnswers(side) ? html`<${Answers} side=${side} />${!alone && staleShare(side)}` : html`<p>${side.text}</p>`}
   </div>`;
 }

@@ -1,9 +1,10 @@
 // Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
 
 import { Component } from "./preact.min.js";
-import { all, byName, hasApi, model, now, shown, update, whole } from "./model.js";
+import { all, byName, cardName, hasApi, model, now, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
 import { hasTables, shownHosts } from "./states.js";
+import { waitingDots } from "./under_way.js";
 import { actingHost } from "./why.js";
 
 const MOST_LINKS = 100;
@@ -63,7 +64,7 @@ export function Census() {
 export function link(a, b, { links = {}, traffic, cluster } = shown()) {
   const [up, down, lost] = traffic?.links[[a, b].sort().join(" ")] || [0, 0, 0];
   const [forth, back] = [links[`${a} ${b}`] || "", links[`${b} ${a}`] || ""];
-  const oneWay = [forth && `${forth} towards ${b}`, back && `${back} towards ${a}`].filter(Boolean).join(", ");
+  const oneWay = [forth && `${forth} towards ${cardName(b)}`, back && `${back} towards ${cardName(a)}`].filter(Boolean).join(", ");
   const state = cluster?.gym ? "not shown" : forth === back ? forth || "works" : oneWay;
   return { a, b, forth, back, lost, rate: up + down, rates: a < b ? [up, down] : [down, up], state };
 }
@@ -79,7 +80,7 @@ export function labelled(one) {
   const { a, b, forth, back, rate, state } = one;
   const effect = WORST_FIRST.find((word) => word === forth || word === back);
   const towards = forth === back ? "" : effect === forth ? b : a;
-  return { ...one, towards, label: effect || (rate ? `${rate}/s` : ""), title: `${a} and ${b}, ${state}` };
+  return { ...one, towards, label: effect || (rate ? `${rate}/s` : ""), title: `${cardName(a)} and ${cardName(b)}, ${state}` };
 }
 
 function furnish(drawn, state = shown()) {
@@ -90,7 +91,7 @@ function furnish(drawn, state = shown()) {
   return MapModel.furnish(drawn, { time: now(), nodes, pods, timers, cut, concealed: state.cluster?.gym });
 }
 
-// With `fills`, it fits itself into the height of its parent. `tray` is that of ClusterMap.
+// With `fills`, it fits itself into the height of its parent. `tray` is that of ClusterMap. With `showsMessages`, those that wait are buttons.
 export class LiveMap extends Component {
   componentDidMount() {
     this.map = new ClusterMap(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
@@ -154,12 +155,19 @@ export class LiveMap extends Component {
     const speed = this.moving ? Number(this.time.speed) || 0 : 0;
     const time = now() + speed * Math.min(0.2, (performance.now() - this.timeCameAt) / 1000);
     const found = shown().flights.map((flight) => ({ ...flight, share: MapModel.share(flight, time, speed * MapModel.TRAVEL) }));
-    const colour = ({ kind, lost }) => this.map.colour(lost ? "fail" : /vote/.test(kind) ? "candidate" : "accent");
-    return found.filter(({ share }) => share !== null).map((flight) => ({ ...flight, colour: colour(flight) }));
+    return found.filter(({ share }) => share !== null);
   }
 
   dots(links) {
-    if (shown().flights) return this.flights();
+    const waiting = this.props.showsMessages ? waitingDots() : [];
+    if (!shown().flights && !waiting.length) return this.traffic(links);
+    const isWaiting = ({ from, to, arrived, lost }) => arrived === undefined && !lost && waiting.some((dot) => dot.from === from && dot.to === to);
+    const flights = shown().flights ? this.flights().filter((flight) => !isWaiting(flight)) : [];
+    const colour = ({ kind, lost }) => this.map.colour(lost ? "fail" : /vote/.test(kind) ? "candidate" : "accent");
+    return [...waiting, ...flights].map((dot) => ({ ...dot, colour: colour(dot) }));
+  }
+
+  traffic(links) {
     if (!this.moving) return [];
     return links.flatMap(({ a, b, forth, back, rates }, n) => [[a, b, forth], [b, a, back]].flatMap(([from, to, effect], way) => {
       const length = effect === "cut" || !rates[way] ? 0 : rates[way] < 10 ? 1 : 2;

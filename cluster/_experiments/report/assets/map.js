@@ -4,13 +4,14 @@
 //           added, own, states: [host of state_model.js]}, and what map_model.js adds
 //           added: it runs one of the user's hosts; own: it is that host's own machine, and has its name
 // link:    {a, b, forth, back, rate, label, title, towards, plain}    forth, back: "" or a fault's effect; plain: it has no button
-// dot:     {from, to, share, colour, kind, lost}
+// dot:     {from, to, share, colour, kind, lost, waiting, isHeld, isFollowed}    waiting: it is a button for so many messages
 
 class ClusterMap {
   static MOST_LABELS = 12;
+  static TRAY_ROWS = 2;
   static SMALLEST_TEXT = 10; // pixels
 
-  // `choose`: called with {machine} or {a, b} on a click; without it nothing is a button.
+  // `choose`: called with {machine}, {a, b} or {between} on a click; without it nothing is a button.
   constructor(canvas, choose, { linkButtons = Boolean(choose) } = {}) {
     this.linkButtons = linkButtons;
     this.canvas = canvas;
@@ -24,9 +25,11 @@ class ClusterMap {
     this.colours = {};
     this.room = Infinity; // pixels of height that it should not exceed
     this.strict = false; // whether its text gets smaller if nothing else makes it fit
-    this.tray = null; // {height(machine), draw(element, machine)}: a row of so many em below a card, which may hold buttons
+    this.tray = null; // {height(machine, rows), draw(element, machine, rows)}: so many em below a card, for at most `rows` rows of buttons
+    this.trayRows = ClusterMap.TRAY_ROWS;
     this.needs = new Map();
     this.trays = new Map();
+    this.messages = new Map();
     this.observer = new ResizeObserver(([entry]) => requestAnimationFrame(() => {
       this.width = Math.floor(entry.contentRect.width);
       this.show(this.machines, this.links, this.dots, this.notes);
@@ -105,7 +108,7 @@ class ClusterMap {
   }
 
   trayHeight(machine) {
-    return this.tray?.height(machine) ?? 0;
+    return this.tray?.height(machine, this.trayRows) ?? 0;
   }
 
   showTrays() {
@@ -120,14 +123,14 @@ class ClusterMap {
       if (!this.trays.has(name)) this.trays.set(name, this.frame.insertBefore(MapCards.add(this.frame, "div", "map-tray"), this.nodes.get(name).nextSibling));
       const [[x, y], [width, height], own] = [this.layout.places.get(name), this.layout.sizes.get(name), Math.round(this.trayHeight(machine) * this.unit)];
       Object.assign(this.trays.get(name).style, { left: `${x - width / 2}px`, top: `${y + height / 2 - own}px`, width: `${width}px`, height: `${own}px` });
-      this.tray.draw(this.trays.get(name), machine);
+      this.tray.draw(this.trays.get(name), machine, this.trayRows);
     }
   }
 
   arrange() {
     const { width, machines } = this;
     const hasNodes = machines.some((machine) => machine.node);
-    const shape = `${width} ${this.strict} ${machines.map((machine) => [machine.name, MapLayout.kindOf(machine), !machine.added, this.trayHeight(machine)])}`;
+    const shape = `${width} ${this.strict} ${machines.map((machine) => [machine.name, MapLayout.kindOf(machine), !machine.added, this.tray?.height(machine, ClusterMap.TRAY_ROWS)])}`;
     if (shape !== this.shape) this.needs.clear();
     const key = `${shape} ${this.room} ${[...this.needs]}`;
     if (key === this.arranged) return;
@@ -137,7 +140,8 @@ class ClusterMap {
     this.frame.classList.toggle("few", width > 700 && machines.length <= 8 && machines.every((machine) => MapCards.soleHost(machine)));
     this.unit = parseFloat(getComputedStyle(this.frame).fontSize);
     const { strict, needs } = this;
-    for (;; this.unit -= 1) {
+    // The trays give up their rows before the text gets smaller.
+    for (this.trayRows = ClusterMap.TRAY_ROWS; ; this.trayRows > 0 ? (this.trayRows -= 1) : (this.unit -= 1)) {
       const legend = hasNodes ? 1.7 * this.unit : 0;
       this.layout = MapLayout.fitting(machines, { width, room: this.room - legend, unit: this.unit, needs, strict, tray: (machine) => this.trayHeight(machine) });
       this.height = Math.floor(this.layout.height + legend);
@@ -190,13 +194,64 @@ class ClusterMap {
     }
     context.globalAlpha = 1;
     const visible = dots.filter(({ from, to }) => places.has(from) && places.has(to));
-    for (const { from, to, share, colour } of visible) {
+    for (const { from, to, share, colour } of visible.filter(({ waiting }) => !waiting)) {
       context.fillStyle = colour;
       context.beginPath();
       context.arc(...this.layout.between(from, to, share), 3.4, 0, 7);
       context.fill();
     }
     this.nameKinds(context, visible.filter(({ kind }) => kind));
+  }
+
+  // Puts each button on its link, as near to the receiver as there is room. With little room it has only a count, and
+  // with none it is left out. Returns their boxes.
+  placeMessages(context, dots, cards) {
+    const taken = [];
+    const height = this.unit * 1.4;
+    const unused = new Set(this.messages.keys());
+    context.font = `${this.unit}px system-ui, sans-serif`;
+    for (const dot of dots) {
+      const { from, to, kind, waiting } = dot;
+      const key = `${from} ${to}`;
+      const [[x1, y1], [x2, y2]] = [from, to].map((name) => this.layout.places.get(name));
+      const name = `${kind.replace(/^raft\./, "").slice(0, 18)}${waiting > 1 ? ` +${waiting - 1}` : ""}`;
+      const onLink = [0.75, 0.65, 0.85, 0.55, 0.45, 0.35, 0.25].map((share) => this.layout.between(from, to, share));
+      const shifts = [[0, 0], [0, 0.55], [0, -0.55], [1, 0], [-1, 0], [0, 1.1], [0, -1.1], [1.5, 1], [-1.5, 1], [1.5, -1], [-1.5, -1]];
+      const spots = shifts.flatMap(([aside, down]) => onLink.map(([x, y]) => [x + aside * height, y + down * height]));
+      const free = (text) => {
+        const width = context.measureText(text).width + 1.9 * this.unit;
+        const isClear = ([x, y]) => [...cards, ...taken].every(([u, v, w, h]) => Math.abs(u - x) >= (w + width) / 2 || Math.abs(v - y) >= (h + height) / 2);
+        const spot = spots.find((at) => isClear(at) && at[0] > width / 2 && at[0] < this.width - width / 2);
+        return spot && { text, box: [...spot, width, height] };
+      };
+      const { text, box } = free(name) || free(String(waiting)) || {};
+      if (!box) continue;
+      taken.push(box);
+      unused.delete(key);
+      this.messageButton(key, dot, { text, name, box, angle: Math.atan2(y2 - y1, x2 - x1) });
+    }
+    for (const key of unused) {
+      this.messages.get(key).remove();
+      this.messages.delete(key);
+    }
+    return taken;
+  }
+
+  messageButton(key, { from, to, colour, isHeld, isFollowed }, { text, name, box: [x, y], angle }) {
+    if (!this.messages.has(key)) {
+      const made = MapCards.add(this.frame, "button");
+      MapCards.add(made, "span");
+      MapCards.add(made, "i", "map-arrow");
+      made.dataset.between = key;
+      made.onclick = () => this.choose({ between: [from, to] });
+      this.messages.set(key, made);
+    }
+    const button = this.messages.get(key);
+    button.className = `map-message${isHeld ? " is-held" : ""}${isFollowed ? " is-followed" : ""}`;
+    button.style.cssText = `left: ${x}px; top: ${y}px; --colour: ${colour}`;
+    button.title = `${name}, ${isHeld ? "held back" : "under way"}`;
+    button.firstChild.textContent = text;
+    button.lastChild.style.rotate = `${angle}rad`;
   }
 
   // Votes come first, then the rest of Raft. A label that would cover another is left out.
@@ -206,10 +261,10 @@ class ClusterMap {
     const cards = [...this.layout.places].map(([name, place]) => [...place, ...this.layout.sizes.get(name)]);
     const labelled = this.links.filter(({ label }) => label).map(({ a, b }) => this.nodes.get(`${a} ${b}`)).filter(Boolean);
     cards.push(...labelled.map((node) => [node.offsetLeft, node.offsetTop, node.offsetWidth, node.offsetHeight]));
-    const taken = [];
+    const taken = this.placeMessages(context, dots.filter(({ waiting }) => waiting), cards);
     Object.assign(context, { font: `600 ${this.unit}px system-ui, sans-serif`, textAlign: "center", textBaseline: "middle", lineWidth: 1.5 });
     context.setLineDash([]);
-    for (const { from, to, share, colour, kind, lost } of dots.sort((a, b) => rank(a) - rank(b))) {
+    for (const { from, to, share, colour, kind, lost } of dots.filter(({ waiting }) => !waiting).sort((a, b) => rank(a) - rank(b))) {
       const [[x1], [x2]] = [from, to].map((name) => this.layout.places.get(name));
       const [x, y] = this.layout.between(from, to, share);
       const [downwards, name] = [this.layout.places.get(to)[1] > y ? "↓" : "↑", kind.replace(/^raft\./, "")];

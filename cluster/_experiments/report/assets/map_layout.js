@@ -41,7 +41,8 @@ class MapLayout {
     for (const machine of machines) {
       const kind = MapLayout.kindOf(machine);
       const [across, least] = ems[kind.split(":")[0]];
-      this.sizes.set(machine.name, [across, Math.max(least, needs.get(kind) ?? 0) + tray(machine)].map((size) => Math.ceil(size * unit)));
+      const wide = tray(machine) > 0 ? Math.max(across, Math.min(16.4, width / unit / 2 - 1)) : across;
+      this.sizes.set(machine.name, [wide, Math.max(least, needs.get(kind) ?? 0) + tray(machine)].map((size) => Math.ceil(size * unit)));
     }
     const outside = [...others.filter((machine) => !ring.includes(machine)), ...own];
     const oval = [outside.filter((machine) => machine.added), own, []].find((some) => some.length <= MapLayout.MOST_IN_OVAL);

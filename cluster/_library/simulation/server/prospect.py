@@ -21,13 +21,18 @@ _LARGEST_BODY = 20_000
 
 
 def prospect(simulation: Simulation, request: Message) -> Message:
-    """The request may name a read or a write to `follow`. `made` asks for all choices so far."""
+    """The request may name a read or a write to `follow`. `made` asks for all choices so far.
+
+    A `page` also gets the latest choice, the order in which the messages were sent, and of a flood Raft's first."""
     steering = simulation.steering
     under_way, held = steering.chooser.under_way(), set(map(id, steering.chooser.held()))
-    messages = [
-        _message(steering, steering.sent.of(each.message)) | {"arrives": each.arrives, "held": id(each.message) in held}
-        for each in under_way[:MOST_MESSAGES]
-    ]
+    if request.get("page") and len(under_way) > MOST_MESSAGES:
+        under_way.sort(key=lambda each: not each.message[2].startswith("raft."))
+    messages = []
+    for each in under_way[:MOST_MESSAGES]:
+        sent = steering.sent.of(each.message)
+        row = _message(steering, sent) | {"arrives": each.arrives, "held": id(each.message) in held}
+        messages.append(row | {"order": sent.order} if request.get("page") else row)
     answer = {
         "now": simulation.now,
         "messages": messages,
@@ -40,7 +45,15 @@ def prospect(simulation: Simulation, request: Message) -> Message:
     }
     if request.get("made"):
         answer["made"] = [made.choice for made in steering.chooser.made]
+    if request.get("page"):
+        answer |= _latest_choices(steering)
     return answer
+
+
+def _latest_choices(steering: Steering) -> Message:
+    made = steering.chooser.made
+    writes = sum(each.choice.action == choices.WRITE for each in made)
+    return {"chosen": {"choice": made[-1].choice, "time": made[-1].since} if made else None, "writes": writes}
 
 
 def in_force(simulation: Simulation) -> list[Message]:

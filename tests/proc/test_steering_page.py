@@ -1,0 +1,183 @@
+"""Choices and steps by their buttons and keys, on the live page in a headless Chromium."""
+
+import json
+
+import pytest
+
+from tests.proc.harness import PATIENCE
+from tests.proc.test_simulated_cluster import simulated
+from tests.proc.test_states_page import MISPLACED, ROWS, assert_fits, open_projector
+from tests.proc.test_ui import MARKUP, Tab, serving
+
+pytestmark = pytest.mark.proc
+
+STEERING = "import('./assets/model.js').then(({model}) => model.live.steering)"
+FIGURE_8 = ("paper=true", "heartbeat=1s", "election=10s", "commitOwnTerm=false")
+ECHO = f"""
+import asyncio
+
+async def answer(host):
+    while True:
+        await host.receive("news")
+
+async def run(host):
+    task = asyncio.create_task(answer(host))
+    while not task.done():
+        await asyncio.sleep(5)
+        for peer in host.peers:
+            host.send(peer, "news", {{"text": {MARKUP!r}}})
+"""
+
+
+@pytest.fixture(scope="module")
+def browser(tmp_path_factory):
+    with Tab(tmp_path_factory.mktemp("profile"), PATIENCE) as found:
+        yield found
+
+
+@pytest.fixture
+def tab(browser):
+    browser.fresh()
+    browser.size(1366, 768)
+    yield browser
+    assert browser.errors == []
+
+
+def store_alone(folder, masters, *options):
+    given = [word for option in options for word in ("--store-option", option)]
+    return simulated(folder, "--only", "store", "--masters", str(masters), *given)
+
+
+class Lecturer:
+    """Counts its clicks, and waits for the end of each."""
+
+    def __init__(self, tab):
+        self.tab, self.clicks = tab, 0
+
+    def click(self, selector):
+        self.clicks += 1
+        self.tab.press(selector)
+        self.wait()
+
+    def key(self, key):
+        self.tab.key(key)
+        self.wait()
+
+    def wait(self):
+        self.tab.ask("import('./assets/choices.js').then(({whenDone}) => whenDone())")
+        self.tab.settle()
+
+    def host(self, name, does):
+        self.click(f".map-tray [data-host={name}][data-does={does}]")
+
+    def message(self, kind, sender, receiver, does="deliver"):
+        """Takes the newest such message."""
+        wanted = (f"raft.{kind}", sender, receiver)
+        found = [
+            each for each in self.tab.ask(STEERING)["messages"] if (each["kind"], each["from"], each["to"]) == wanted
+        ]
+        name = max(found, key=lambda each: each["order"])["name"]
+        self.click(f"[data-message={json.dumps(name)}] [data-does={does}]")
+
+    def leader_and_others(self):
+        self.tab.sees(".map-machine.is-leader")
+        leader = self.tab.ask("document.querySelector('.map-machine.is-leader b').textContent")
+        return [leader, *sorted(self.tab.ask(STEERING)["hosts"].keys() - {leader})]
+
+
+def play_figure_8(lecturer):
+    a, b, c, d, e = lecturer.leader_and_others()
+    lecturer.click("#hold-all")
+    lecturer.host(a, "write")
+    lecturer.message("append", a, b)
+    lecturer.host(e, "timeout")
+    lecturer.message("vote", e, c)
+    lecturer.message("vote", e, d)
+    lecturer.host(e, "to")
+    lecturer.message("vote", e, a)
+    lecturer.host(a, "timeout")
+    for voter in (b, c):
+        lecturer.message("vote", a, voter)
+        lecturer.message("vote-reply", voter, a)
+    for follower in (b, c, c):
+        lecturer.message("append", a, follower)
+        lecturer.message("append-reply", follower, a)
+    lecturer.tab.sees("#chosen-requests", "acknowledged")
+    committed = lecturer.tab.ask(ROWS)
+    lecturer.message("append", a, c, "loss")
+    lecturer.message("vote", a, e)
+    lecturer.host(e, "timeout")
+    lecturer.click("#hold-all")
+    return committed
+
+
+def test_figure_8_takes_at_most_25_clicks(tab, tmp_path):
+    with store_alone(tmp_path, 5, *FIGURE_8) as shell, serving(shell) as ui:
+        shell.run("time", "step", "500ms")
+        open_projector(tab, ui)
+        lecturer = Lecturer(tab)
+        committed = play_figure_8(lecturer)
+        assert sum(row.startswith("1 1") for row in committed) == 3
+        lecturer.click(".keys button:first-of-type")
+        tab.until(f"{ROWS}.filter((row) => row.startsWith('1 2')).length === 5")
+        assert lecturer.clicks <= 25
+        assert_fits(tab)
+
+
+def test_a_cut_is_a_fault_a_read_is_stale_and_each_click_is_undone_without_a_blank(tab, tmp_path):
+    with store_alone(tmp_path, 3, "paper=true") as shell, serving(shell) as ui:
+        shell.run("time", "step", "2s")
+        tab.open(ui.next_address(), "document.querySelector('.map-tray')")
+        lecturer = Lecturer(tab)
+        leader, one, _ = lecturer.leader_and_others()
+        lecturer.host(leader, "write")
+        shell.run("time", "step", "200ms")
+        lecturer.host(one, "isolate")
+        tab.sees("#headline", f"{one} is cut off.")
+        tab.sees("#faults", f"{one} is cut off")
+        tab.sees(".map-link.is-fail", "cut")
+        lecturer.host(leader, "write")
+        shell.run("time", "step", "20ms")
+        lecturer.host(one, "more")
+        lecturer.click(".request-form [value=stale]")
+        tab.sees("[data-request='3']", "is 1 stale")
+        tab.press("[data-request='2'] button")
+        tab.sees("#hops", f"append {leader} → {one}")
+        tab.sees("#hops", "lost")
+        assert "master-" not in tab.ask("document.querySelector('main').innerText")
+
+        tab.ask("""new MutationObserver(() => { window.wasBlank ||= !document.querySelector('.map-tray'); })
+          .observe(document.body, {childList: true, subtree: true})""")
+        tab.press("#heal-all")
+        tab.until("!document.querySelector('#faults')")
+        lecturer.key("u")
+        tab.sees("#faults", f"{one} is cut off")
+        tab.sees("[data-request='3']", "is 1")
+        assert not tab.ask("window.wasBlank")
+        tab.press("#faults button")
+        tab.until("!document.querySelector('#faults')")
+
+
+def test_messages_of_own_hosts_wait_on_the_map_stay_text_and_are_stepped_both_ways(tab, tmp_path):
+    (tmp_path / "echo.py").write_text(ECHO)
+    with simulated(tmp_path, "--only", "hosts", "--add", "node=echo.py:run,count=3") as shell, serving(shell) as ui:
+        open_projector(tab, ui)
+        lecturer = Lecturer(tab)
+        lecturer.click("#hold-all")
+        lecturer.key("m")
+        lecturer.key("u")
+        lecturer.key("u")
+        tab.sees("#sentence", "No fault or write is there to undo")
+        lecturer.click("#hold-all")
+        lecturer.host("node-0", "timeout")
+        tab.sees("#under-way h2", "(2)")
+        tab.sees(".message-brief", MARKUP[:30])
+        lecturer.key("m")
+        tab.sees("#sentence", "node-1 gets news from node-0")
+        lecturer.key("n")
+        tab.sees("#under-way h2", "(2)")
+        tab.press(".map-message.is-held[data-between='node-0 node-2']")
+        lecturer.click("dialog [data-does=loss]")
+        tab.sees("#sentence", "from node-0 to node-2 is lost")
+        assert not tab.ask("!!document.querySelector('main img')")
+        assert tab.ask(MISPLACED) == []
