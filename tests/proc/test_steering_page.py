@@ -1,17 +1,23 @@
 """Choices and steps by their buttons and keys, on the live page in a headless Chromium."""
 
 import json
+import re
+import subprocess
+import sys
 
 import pytest
 
+from tests.lanes import ROOT
 from tests.proc.harness import PATIENCE
 from tests.proc.test_simulated_cluster import simulated
 from tests.proc.test_states_page import MISPLACED, ROWS, assert_fits, open_projector
 from tests.proc.test_ui import MARKUP, Tab, serving
+from tests.proc.transcripts import clone_in, steps_of
 
 pytestmark = pytest.mark.proc
 
 STEERING = "import('./assets/model.js').then(({model}) => model.live.steering)"
+GUIDE = "docs/guides/steering.md"
 FIGURE_8 = ("paper=true", "heartbeat=1s", "election=10s", "commitOwnTerm=false")
 ECHO = f"""
 import asyncio
@@ -181,3 +187,16 @@ def test_messages_of_own_hosts_wait_on_the_map_stay_text_and_are_stepped_both_wa
         tab.sees("#sentence", "from node-0 to node-2 is lost")
         assert not tab.ask("!!document.querySelector('main img')")
         assert tab.ask(MISPLACED) == []
+
+
+@pytest.mark.soak
+def test_the_guide_prints_what_it_shows(tmp_path):
+    with clone_in(tmp_path) as clone:
+        for step in steps_of(GUIDE):
+            clone.follow(step)
+
+
+def test_the_program_of_the_guide_delivers_two_votes(tmp_path):
+    [program] = re.findall(r"```python\n(.*?)```", (ROOT / GUIDE).read_text(), re.DOTALL)
+    printed = subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path, text=True, timeout=PATIENCE)
+    assert len(re.findall(r"^raft.vote \d+ from store-2 to store-\d term: 2", printed, re.MULTILINE)) == 2
