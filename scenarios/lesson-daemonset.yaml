@@ -1,6 +1,6 @@
 capstan: 1
 name: lesson-daemonset
-title: 'A lesson: a DaemonSet and a node that is away'
+title: 'Kubernetes: a DaemonSet'
 teaches: |
   A DaemonSet wants one pod on each node, and not a number of pods. It gives none to a node that is lost, never moves one
   to another node, and follows as soon as a node returns or joins.
@@ -10,7 +10,11 @@ timeline:
 - poweroff: worker-1
 - await: node worker-1 is NotReady
 - wait: 500ms
-- say: worker-1 is off and NotReady. Next, a DaemonSet is created. How many pods will it get, and where?
+- say:
+    text: Each worker is a node, on which pods run. worker-1 is off, so Kubernetes calls it NotReady. Next comes a DaemonSet, which wants a pod on each node. How many pods will it get?
+    show: [map, workers]
+    ask: [Two, "Three, one of which waits for worker-1", "Three, on the two other nodes"]
+    answer: Two
 - wait: 100ms
 - apply:
     object:
@@ -23,11 +27,14 @@ timeline:
           metadata: {labels: {app: log-agent}}
           spec: {containers: [{name: agent, image: nginx}]}
 - wait: 2s
-- say: It has a pod on each of the two Ready nodes. It leaves out worker-1, and no other node gets a pod in its place. What happens when worker-1 returns?
+- say:
+    text: log-agent has a pod on each of the two Ready nodes. It leaves out worker-1, and no other node gets a pod in its place. What happens when worker-1 returns?
+    ask: [Nothing, A pod moves there, It gets a new pod]
+    answer: It gets a new pod
 - wait: 100ms
 - heal:
 - await: node worker-1 is Ready
 - wait: 2s
-- say: worker-1 has got its pod as soon as it was Ready.
+- say: worker-1 has got its pod as soon as it was Ready. A DaemonSet follows the nodes, and has no number of pods of its own.
 checks:
 - faults-hit

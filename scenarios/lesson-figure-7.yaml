@@ -1,6 +1,6 @@
 capstan: 1
 name: lesson-figure-7
-title: 'A lesson: a new leader repairs the logs of Figure 7'
+title: 'Raft: Figure 7, repairing logs'
 teaches: |
   After a few crashes, followers can lack entries, have extra ones, or both. A member gets no vote from one whose log is
   more up to date. The winner never changes its own log, and makes all others equal to it.
@@ -27,14 +27,28 @@ choices:
 - {delay: "raft.append messages from store-0 to store-1, store-2", at: 300ms, for: 500ms}
 - {delay: "raft.append messages from store-0 to store-3, store-4, store-5, store-6", at: 300ms, for: 900ms}
 timeline:
+- at: 100ms
+  say:
+    text: These are the logs of Figure 7 in the Raft paper. Each row is the log of one member. Each cell is an entry, with the term of the leader that made it.
+    show: [logs]
 - at: 200ms
-  say: These are the logs of Figure 7 in the Raft paper. Each cell has the term of its entry. The timeout of store-0 is about to end. Which members will vote for it?
+  say:
+    text: store-0 is about to ask for votes. A member refuses if its own log is more up to date, which means a later last term, or the same one and more entries. Which members will refuse?
+    show: [map, logs]
+    ask: [None, store-3 and store-4, "store-3, store-4 and store-6"]
+    answer: store-3 and store-4
 - at: 600ms
-  say: store-0 leads in term 8, and has appended a no-op at index 11. store-3 and store-4 have refused their votes, because their logs are more up to date. What must store-0 do for store-1 and store-2?
+  say:
+    text: store-0 leads in term 8 with five votes, and has appended an empty entry, the no-op at index 11. What does it send to store-1 and store-2?
+    ask: [Only the no-op, All entries that they lack]
+    answer: All entries that they lack
 - at: 1s
-  say: store-1 and store-2 only lacked entries, and have got them. The other four followers have entries that the leader lacks. What becomes of those?
+  say:
+    text: store-1 and store-2 only lacked entries, and have got them. The other four followers have entries that the leader lacks. What becomes of those?
+    ask: [The leader takes them over, Only those of term 7 stay, They are all overwritten]
+    answer: They are all overwritten
 - at: 2600ms
-  say: They have been overwritten, even the entries of term 7 on store-4. None of them was on a majority. All logs are now equal to the leader's, and committed up to index 11.
+  say: None of them was on a majority, so none was committed. All logs are now equal to the leader's, and committed up to index 11.
 duration: 3s
 settle: 1s
 checks:

@@ -1,6 +1,6 @@
 capstan: 1
 name: lesson-figure-8-kept
-title: 'A lesson: Figure 8 with the rule that keeps committed entries'
+title: 'Raft: Figure 8, with the rule'
 teaches: |
   These are the faults of lesson-figure-8. A leader commits by counting only entries of its own term, so the entry that is
   overwritten was never committed, and no client was promised it.
@@ -40,17 +40,30 @@ choices:
 - {timeout: store-4, at: 2s}
 timeline:
 - at: 200ms
-  say: This is Figure 8 of the Raft paper. store-0 led in term 2, and its entry x=2 has reached only store-1. Now store-0 will crash. Can store-4 win an election?
+  say:
+    text: This is Figure 8 of the Raft paper. Each cell of a log has the term of its entry. store-0 led in term 2, and x=2 has reached only store-1. Now store-0 will crash. Can store-4 win an election?
+    show: [map, logs]
+    ask: [Yes, No]
+    answer: Yes
 - at: 600ms
-  say: store-4 has won term 3 with the votes of store-2 and store-3. Only its own log has its entry at index 2. Now it will crash, and store-0 will return.
+  say: store-4 has won term 3 with the votes of store-2 and store-3. Only its own log has its no-op at index 2. Now it will crash, and store-0 will return.
 - at: 1200ms
-  say: store-0 leads in term 4, and has copied x=2 to store-2. So x=2 is on three of the five members. May store-0 commit it?
+  say:
+    text: store-0 leads in term 4, and has copied x=2 to store-2. So x=2 is on three of the five members. This time Raft has all its rules. Will store-0 commit x=2?
+    ask: [Yes, No]
+    answer: No
 - at: 1600ms
-  say: It may not. store-0 knows of three copies, but x=2 is of term 2, and its own entry of term 4 is on no majority. Now it will crash, and store-4 will return. Can store-4 still win?
+  say:
+    text: store-0 knows of three copies, but x=2 is of term 2, and its own entry of term 4 is on no majority. Now it will crash, and store-4 will return. Can store-4 still win?
+    ask: [Yes, No]
+    answer: Yes
 - at: 2200ms
-  say: store-4 has won term 5, because its last entry had a later term than those of its voters. It has overwritten x=2 on store-1 and store-2. Was anything committed lost?
+  say:
+    text: store-4 has won term 5, because its last entry had a later term than those of its voters. It has overwritten x=2 on store-1 and store-2. Is a committed entry lost?
+    ask: [Yes, No]
+    answer: No
 - at: 4200ms
-  say: No, because x=2 was never committed. Had the entry of term 4 reached a majority, store-0 would have committed both, and store-4 could not have won.
+  say: x=2 was never committed. Had the entry of term 4 reached a majority, store-0 would have committed both, and store-4 could not have won.
 duration: 4500ms
 settle: 1s
 checks:

@@ -1,6 +1,6 @@
 capstan: 1
 name: lesson-figure-8
-title: 'A lesson: Figure 8 loses a committed entry'
+title: 'Raft: Figure 8, without the rule'
 teaches: |
   An entry of an earlier term is not safe just because a majority has it. Here the rule against counting such entries is
   switched off. A leader commits one, and the next leader overwrites it. lesson-figure-8-kept has the same faults with the rule.
@@ -41,17 +41,28 @@ choices:
 - {timeout: store-4, at: 2s}
 timeline:
 - at: 200ms
-  say: This is Figure 8 of the Raft paper. store-0 led in term 2, and its entry x=2 has reached only store-1. Now store-0 will crash. Can store-4 win an election?
+  say:
+    text: This is Figure 8 of the Raft paper. Each cell of a log has the term of its entry. store-0 led in term 2, and x=2 has reached only store-1. Now store-0 will crash. Can store-4 win an election?
+    show: [map, logs]
+    ask: [Yes, No]
+    answer: Yes
 - at: 600ms
-  say: store-4 has won term 3 with the votes of store-2 and store-3. Only its own log has its entry at index 2. Now it will crash, and store-0 will return.
+  say: store-4 has won term 3 with the votes of store-2 and store-3. Only its own log has its no-op at index 2. Now it will crash, and store-0 will return.
 - at: 1200ms
-  say: store-0 leads in term 4, and has copied x=2 to store-2. So x=2 is on three of the five members. May store-0 commit it?
+  say:
+    text: store-0 leads in term 4, and has copied x=2 to store-2. So x=2 is on three of the five members. Here, a leader commits any entry that it counts on a majority, which makes it final.
 - at: 1600ms
-  say: Raft forbids that, but the rule is switched off here. store-0 has counted three copies, and has committed index 2. Now it will crash, and store-4 will return. Can store-4 still win?
+  say:
+    text: store-0 has counted three copies, and has committed index 2. Now it will crash, and store-4 will return, which lacks x=2. Can store-4 still win?
+    ask: [Yes, No]
+    answer: Yes
 - at: 2200ms
-  say: store-4 has won term 5, because its last entry had a later term than those of its voters. It has overwritten x=2 on store-1 and store-2. What happens when store-0 returns?
+  say:
+    text: store-4 has won term 5, because its last entry had a later term than those of its voters. It has overwritten x=2 on store-1 and store-2. What happens when store-0 returns?
+    ask: [It brings x=2 back, It loses x=2 too]
+    answer: It loses x=2 too
 - at: 4200ms
-  say: store-0 has lost x=2 too. The entry was committed, and now no log has it. That is why a leader commits by counting only entries of its own term.
+  say: The entry x=2 was committed, and now no log has it. That is why Raft has a rule. A leader commits by counting only entries of its own term.
 duration: 4500ms
 settle: 1s
 checks:

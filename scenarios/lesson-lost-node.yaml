@@ -1,6 +1,6 @@
 capstan: 1
 name: lesson-lost-node
-title: 'A lesson: a node loses power'
+title: 'Kubernetes: a lost node'
 teaches: |
   Kubernetes cannot see a machine fail. It notices only that a Lease is no longer renewed, waits for a grace period and then
   for each pod's toleration, and only then replaces the pod. Here those times are Kubernetes' own, divided by 20.
@@ -19,16 +19,28 @@ timeline:
           metadata: {labels: {app: web}}
           spec: {containers: [{name: web, image: nginx}]}
 - await: deployment web is rolled out
-- wait: 1s
+- wait: 900ms
+- say:
+    text: Each worker is a node, and runs one of the three pods of web. Its kubelet renews a Lease, to say that it is alive. Now worker-1 will lose power. When will Kubernetes notice?
+    show: [map, workers]
+    ask: [At once, When the Lease has been silent for a while]
+    answer: When the Lease has been silent for a while
+- wait: 100ms
 - poweroff: worker-1
 - wait: 1200ms
-- say: worker-1 has lost power, but the API still calls it Ready. When will its pod be replaced, and what becomes of the old pod?
+- say:
+    text: worker-1 has lost power, but Kubernetes still calls it Ready. After a grace period it will be NotReady, and later its pod will be replaced. What becomes of the old pod?
+    ask: [It is gone, It stays Terminating, It moves to another node]
+    answer: It stays Terminating
 - await: node worker-1 is NotReady
 - wait: 1s
 - await: pods app=web ready = 3
   within: 30s
 - wait: 500ms
-- say: The new pod came only after the node's grace period and the pod's toleration. The old pod stays Terminating, because only its kubelet could confirm that it has stopped. What happens when the machine returns?
+- say:
+    text: Another node runs a new pod. The old pod stays Terminating, because only its kubelet could confirm that it has stopped. Will a pod move back when worker-1 returns?
+    ask: [Yes, No]
+    answer: No
 - wait: 100ms
 - heal:
 - await: node worker-1 is Ready

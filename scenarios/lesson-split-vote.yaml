@@ -1,6 +1,6 @@
 capstan: 1
 name: lesson-split-vote
-title: 'A lesson: two candidates split the vote'
+title: 'Raft: a split vote'
 teaches: |
   Each member has one vote in a term, so two candidates can both miss a majority. That term has no leader. Election
   timeouts are drawn at random, so one member usually begins the next term well before the others.
@@ -25,11 +25,21 @@ choices:
 - {timeout: store-1, at: 1300ms}
 timeline:
 - at: 200ms
-  say: store-4 is down, and no member leads. The timeouts of store-0 and store-1 are about to end together. How many votes does a candidate need?
+  say:
+    text: store-4 is down, and no member leads. A follower whose timeout ends becomes a candidate, and asks for votes. That will happen to store-0 and store-1 together. How many votes does a candidate need?
+    show: [map]
+    ask: [Two, Three, Four]
+    answer: Three
 - at: 600ms
-  say: It needs three, a majority of all five members. Both are candidates in term 2, and have voted for themselves. store-2 will hear from store-0 first, and store-3 from store-1. Which of them will lead?
+  say:
+    text: It needs a majority of all five members. Both are candidates in term 2, and have voted for themselves. store-2 will hear from store-0 first, and store-3 from store-1. Which will lead?
+    ask: [store-0, store-1, Both, Neither]
+    answer: Neither
 - at: 1100ms
-  say: Neither leads. Each candidate has two votes, and no member votes twice in a term. How does the cluster get out of this?
+  say:
+    text: Each candidate has two votes, and no member votes twice in a term. How does the cluster get out of this?
+    ask: [The lower number wins, A timeout begins a new term, It waits for store-4]
+    answer: A timeout begins a new term
 - at: 1500ms
   say: Each member has drawn a new timeout at random, and we have let that of store-1 end first. store-1 has begun term 3, in which all votes were free again, and has won.
 duration: 2s

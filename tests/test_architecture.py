@@ -567,6 +567,10 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._entrances.cli": ("store", "cluster", "bench", "capstan", *APART),
     "cluster._entrances.browser": ("cluster._library", "cluster._entrances.ui", "cluster._entrances.cli", *LIBRARY),
     "cluster._entrances.browser.blocked_hosts": ("cluster._own_hosts.stacks", "cluster._world.sim.owner"),
+    "cluster._entrances.browser.lesson_packing": (
+        *("cluster._entrances.browser.lessons", "cluster._library", "cluster._own_hosts.loading"),
+        *LIBRARY,
+    ),
     "cluster._entrances.ui": ("cluster._library", "cluster._entrances.gym", "cluster._survive", *LIBRARY),
     "store": TALK,
     "nodes._kubelet.runtime_health": ("nodes._kubelet", "cluster._base.units", *REACH),

@@ -18,6 +18,8 @@ from bench.browser import Browser
 from bench.rows import Row, against, row
 
 FIRST_PICTURE = "document.querySelector('.map-machine.is-leader')"
+_LESSONS = ("lesson-lost-node", "lesson-daemonset", "lesson-cap", "lesson-partition")
+"""In the others, too little time passes between the first two stops to measure a speed."""
 _EMPTY = """<script type="module">
 import { loadPyodide } from "./pyodide/pyodide.mjs";
 window.answer = (await loadPyodide()).runPython("1 + 1");
@@ -56,20 +58,18 @@ def served(folder: Path) -> Iterator[Served]:
 
 def _lesson_speed(browser: Browser, name: str) -> float:
     """Returns how many times faster than real time it goes from its first stop to its second, at full speed."""
-    said, now = (
-        "document.querySelector('#said').textContent",
+    count, now = (
+        "document.querySelector('#lesson-count').textContent",
         "parseFloat(document.querySelector('#time-now').textContent)",
     )
     browser.until(f"!document.querySelector('#{name}').click()")
-    browser.until("document.querySelector('#go-on') && !document.querySelector('#progress')")
-    time.sleep(0.3)
-    first, since, began = browser.ask(said), browser.ask(now), time.perf_counter()
+    browser.until(f"document.querySelector('.projector') && {count}.startsWith('1 of')")
+    browser.until("!document.querySelector('#all-lessons').click()")
+    browser.until("document.querySelector('#time-speed')")
+    since, began = browser.ask(now), time.perf_counter()
     browser.type("#time-speed", "max")
-    browser.until(f"{said} !== {first!r}")
-    speed = (browser.ask(now) - since) / (time.perf_counter() - began)
-    browser.until("!document.querySelector('#go-on').click()")
-    browser.until("document.querySelector('#otherwise')")
-    return float(speed)
+    browser.until(f"{count}.startsWith('2 of')")
+    return float((browser.ask(now) - since) / (time.perf_counter() - began))
 
 
 def _answer_to_a_click(browser: Browser) -> float:
@@ -84,7 +84,6 @@ def _answer_to_a_click(browser: Browser) -> float:
 
 
 def rows(rounds: int) -> list[Row]:
-    from cluster._entrances.browser.lessons import LESSONS
     from cluster._entrances.browser.site import fetch_pyodide, write_site
 
     firsts, empties, sizes, speeds, clicks = [], [], [], [], []
@@ -99,11 +98,11 @@ def rows(rounds: int) -> list[Row]:
             with Browser(folder / f"ours-{number}") as browser:
                 browser.size(1366, 768)
                 firsts.append(browser.open(f"{server.address}/site/", FIRST_PICTURE))
-                speeds.append(min(_lesson_speed(browser, lesson) for lesson in LESSONS))
                 clicks.append(_answer_to_a_click(browser))
+                speeds.append(min(_lesson_speed(browser, lesson) for lesson in _LESSONS))
             sizes.append(sum(server.sent.values()) / 1e6)
     return [
-        row("ui", "ui --static: download, with the three lessons", sizes, "MB"),
+        row("ui", "ui --static: download, with its lessons", sizes, "MB"),
         against("ui", "ui --static: until the first picture", firsts, empties, "s", "peer: an empty Pyodide"),
         row("ui", "ui --static: the slowest lesson at full speed", speeds, "x real time"),
         row("ui", "ui --static: a click at full speed is answered", clicks, "ms"),

@@ -214,7 +214,7 @@ PARTS = {
     "static": Part(
         "--rounds 3 --only static",
         (
-            Figure("`ui --static`: the download, with its lessons", "ui --static: download, with the three lessons"),
+            Figure("`ui --static`: the download, with its lessons", "ui --static: download, with its lessons"),
             Figure("Its first picture", "ui --static: until the first picture", "an empty Pyodide"),
             Figure("Its slowest lesson at full speed", "ui --static: the slowest lesson at full speed"),
             Figure("Its answer to a click meanwhile", "ui --static: a click at full speed is answered"),

@@ -7,20 +7,29 @@ import shutil
 import pytest
 
 from bench._harness.static_page import FIRST_PICTURE, served
+from cluster._base.listing import matching
 from cluster._entrances.browser.moments import Moment, link_of, read_link
 from cluster._experiments.execution.source import version
+from cluster._experiments.scenario.parse_context import SHIPPED
 from tests.cluster.entrances.browser import commands, stories
 from tests.cluster.entrances.browser.tab import opened
+from tests.cluster.library.simulation.test_rehearsal import write_finding
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_ui import MARKUP, Tab
 
 pytestmark = pytest.mark.proc
 MODEL = "import('./assets/model.js')"
 MARKS = itertools.count()
-LESSONS = {
-    "partition": ("three timers", "has won", "has overwritten"),
-    "lost-node": ("still calls it Ready", "stays Terminating", "stays empty"),
-    "daemonset": ("How many pods", "leaves out worker-1", "has got its pod"),
+OWN_LESSON = {
+    "capstan": 1,
+    "title": MARKUP,
+    "cluster": {"only": "hosts", "add": {"node": {"run": "hosts.py:run", "count": 2}}},
+    "timeline": [
+        {"at": "200ms", "say": {"text": MARKUP, "ask": [MARKUP, "It leads"], "answer": "It leads", "show": ["map"]}},
+        {"kill": "node-0"},
+        {"after": "1s", "say": "node-1 leads."},
+    ],
+    "checks": ["faults-hit"],
 }
 
 
@@ -31,7 +40,9 @@ def site_folder(tmp_path_factory):
     from cluster._entrances.browser.site import write_site
 
     folder = tmp_path_factory.mktemp("site")
-    write_site(folder / "course")
+    source = write_finding(tmp_path_factory.mktemp("lessons"))
+    (source / "mine.yaml").write_text(json.dumps(OWN_LESSON))
+    write_site(folder / "course", [str(source / "mine.yaml"), str(source)])
     return folder
 
 
@@ -66,36 +77,64 @@ def test_no_file_has_a_type_that_a_common_web_server_lacks(site_folder):
     assert {path.suffix for path in (site_folder / "course").rglob("*") if path.is_file()} <= known
 
 
-def click_through(tab, lesson):
-    first, second, last = LESSONS[lesson]
-    tab.press(f"#lesson-{lesson}")
-    tab.sees("#said", first)
-    tab.type("#lesson input", MARKUP)
-    tab.press("#go-on")
-    tab.type("#time-speed", "max")
-    tab.sees("#said", second)
-    tab.sees("#lesson bdi", MARKUP)
-    tab.press("#go-on")
-    tab.sees("#said", last)
+def test_a_wrong_lesson_is_refused_before_anything_is_written(tmp_path):
+    (tmp_path / "mine.yaml").write_text(json.dumps(OWN_LESSON))
+    assert "hosts.py" in Shell(tmp_path).run("ui", "--static", "site", "--lesson", "mine.yaml", status=2)
+    assert not (tmp_path / "site").exists()
 
 
-@pytest.mark.soak  # tests/cluster/entrances/browser/test_page.py plays each lesson without a browser
-def test_all_lessons_can_be_clicked_through_one_after_another(tab):
-    for lesson in LESSONS:
-        click_through(tab, lesson)
+def at_stop(tab, number):
+    tab.until(f"document.querySelector('#lesson-count')?.textContent.startsWith('{number} of')")
+    tab.until("!document.querySelector('#lesson.is-moving, #lesson-happened, #lesson-return, #progress')")
 
 
-def test_a_lesson_can_be_clicked_through_and_tried_otherwise(tab):
-    click_through(tab, "daemonset")
-    tab.press("#otherwise")
-    tab.sees("#said", "How many pods")
-    enter(tab, "isolate worker-2")
-    tab.sees("#lesson", "You have changed")
-    enter(tab, "time step 3s")
-    tab.sees("[data-name=worker-2] .is-lacking", "no pod of log-agent")
-    tab.press("#time-compare")
-    tab.sees("#comparison", "isolate worker-2")
-    tab.key("Escape")
+def leave_lesson(tab):
+    tab.press("#all-lessons")
+    enter(tab, "up")
+    tab.until(f"!document.querySelector('#lesson') && {FIRST_PICTURE}")
+
+
+@pytest.mark.soak  # tests/cluster/entrances/browser/test_lessons.py plays lessons without a browser
+def test_all_shipped_lessons_follow_one_another(tab):
+    tab.press("#lesson-cap")
+    for _ in matching(SHIPPED, "lesson-*.yaml"):
+        at_stop(tab, 1)
+        for number in range(2, 1 + int(tab.ask("document.querySelector('#lesson-count').textContent").split()[-1])):
+            tab.key("PageDown")
+            at_stop(tab, number)
+        tab.key("PageDown")
+    assert tab.ask("document.querySelector('#lesson-next').disabled")
+    leave_lesson(tab)
+
+
+def test_a_lecturers_lesson_asks_reveals_goes_back_and_leads_on(tab):
+    tab.sees("#lessons button", "<img src=x")
+    tab.press("#lesson-of-mine")
+    tab.sees(".projector #said", "<img src=x")
+    at_stop(tab, 1)
+    tab.key("1")
+    tab.key("Enter")
+    at_stop(tab, 2)
+    tab.sees("#lesson-reveal", "The answer: It leads")
+    tab.key("PageUp")
+    at_stop(tab, 1)
+    tab.until("!document.querySelector('#lesson-next').disabled")
+    tab.ask(f"{MODEL}.then(({{ ask }}) => ask('choose', {{ text: 'kill: node-1' }}))")
+    tab.sees("#lesson-return")
+    tab.press("#share")
+    tab.until("location.hash")
+    address = tab.ask("location.href")
+    tab.open("about:blank", "true")
+    tab.open(address, "document.querySelector('#lesson-return')")
+    tab.sees("[data-name=node-1]", "down")
+    tab.press("#lesson-return")
+    at_stop(tab, 1)
+    tab.until("!document.querySelector('#lesson-next').disabled")
+    tab.key("PageDown")
+    at_stop(tab, 2)
+    tab.press("#lesson-next")
+    tab.sees("#said", "CHOICE: node-0 is cut off")
+    leave_lesson(tab)
 
 
 def test_it_loads_little_and_nothing_at_a_second_visit(site, tab):
@@ -139,6 +178,26 @@ def test_a_host_is_written_in_the_page_and_its_link_asks_before_it_runs(tab):
     tab.sees("[data-name=node-1]", "down")
     tab.sees("#events", "suspect")
     assert not tab.ask("Boolean(document.querySelector('#warning'))")
+
+
+def test_a_reload_keeps_the_files_and_a_link_asks_for_consent_in_any_view(site, tab):
+    tab.press("#view-files")
+    tab.type("#file-text", "# mine\nasync def run(host):\n    pass\n")
+    tab.press("#file-save")
+    tab.sees("#notice", "saved node.py")
+    editor = "document.querySelector('#file-text')?.value"
+    tab.open("about:blank", "true")
+    tab.open(f"{site.address}/course/?view=files", f"{editor}.startsWith('# mine')")
+    tab.until("!document.querySelector('#share').disabled")
+    assert tab.ask(f"{MODEL}.then(({{ model }}) => model.live.files['node.py'])").startswith("# mine")
+    tab.ask(f"location.hash = '{link_of(Moment(files={'theirs.py': '# theirs'}, time=0.5))}'")
+    tab.sees("#consent pre", "# theirs")
+    tab.press("#agree")
+    tab.until(f"{editor} === '# theirs'")
+    tab.sees("#files", "node.py")
+    tab.ask("document.querySelector('#file-name').value = ''")
+    tab.type("#file-name", "node.py")
+    tab.press("#view-cluster")
 
 
 def run_host(tab, statement):

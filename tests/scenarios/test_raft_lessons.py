@@ -16,7 +16,7 @@ def stops(name, seed):
     assert verdict.outcome == "holds", verdict.reason
     changes = list(state_changes(run))
     found = []
-    for step in walk_steps(scenario.timeline):
+    for step in (each for each in walk_steps(scenario.timeline) if each.action == "say"):
         (said,) = (moment.time for moment in run.moments if step.args["text"] in moment.text)
         latest = {change.host: change.values for change in changes if change.time <= said}
         found.append([latest[host] for host in sorted(latest)])
@@ -41,7 +41,8 @@ def holders(members):
 
 @pytest.mark.parametrize("rng", range(3))
 def test_figure_7(rng):
-    given, elected, filled, repaired = stops("lesson-figure-7", rng)
+    given, asking, elected, filled, repaired = stops("lesson-figure-7", rng)
+    assert asking == given
     figure = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"]
     assert (logs(given), leaders(given)) == (figure, {})
     assert leaders(elected) == {0: 8}
@@ -80,3 +81,18 @@ def test_split_vote(rng):
     assert each(asking, "role")[:2] == each(split, "role")[:2] == ["candidate"] * 2
     assert (each(split, "voted_for")[:4], leaders(split)) == (["store-0", "store-1"] * 2, {})
     assert leaders(after) == {1: 3}
+
+
+def entries(member):
+    return [each["entry"] for each in member["log"] if each["entry"].startswith("x=")]
+
+
+def test_partition():
+    elected, written, waiting, two_leaders, healed = stops("lesson-partition", load("lesson-partition").seed)
+    assert (leaders(elected), each(elected, "role")[1:]) == ({0: 2}, ["follower"] * 2)
+    assert (list(map(entries, written)), each(written, "commit")) == ([["x=1"]] * 3, [3] * 3)
+    assert (list(map(entries, waiting)), each(waiting, "commit")) == ([["x=1", "x=2"], ["x=1"], ["x=1"]], [3] * 3)
+    assert (leaders(two_leaders), each(two_leaders, "voted_for")) == ({0: 2, 1: 3}, ["store-0", "store-1", "store-1"])
+    assert (entries(two_leaders[1]), two_leaders[1]["commit"]) == (["x=1", "x=3"], len(two_leaders[1]["log"]))
+    assert (leaders(healed), healed[0]["role"]) == ({1: 3}, "follower")
+    assert list(map(entries, healed)) == [["x=1", "x=3"]] * 3

@@ -1,42 +1,53 @@
-"""The lessons of the first screen. Each is a shipped scenario, whose timeline stops at every entry `say`."""
+"""The lessons that a site has, as `lesson_packing.py` has packed them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import cache
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+from typing import Literal
 
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.parse_context import SHIPPED
-from cluster._library.connection.context import LiveContext
-from cluster._library.connection.session import Session
+from cluster._base.listing import matching
+from cluster._library.simulation.playing import Lesson
 
-LESSONS = {"lesson-partition": "A partition", "lesson-lost-node": "A lost node", "lesson-daemonset": "A DaemonSet"}
-
-
-@cache
-def scenario_of(name: str) -> Scenario:
-    from cluster._experiments.checkers.registry import CHECKS
-
-    if name not in LESSONS:
-        raise UsageError(f"there is no lesson {name!r:.60}", remedy=f"one of {', '.join(LESSONS)}")
-    return files.load(SHIPPED / f"{name}.yaml", CHECKS)
+PACKED = Path(__file__).parents[3] / "lessons"
+"""In a browser, this folder has a file of JSON for each lesson."""
+ENGINES = ("raft", "eventual")
+"""The others are programs or packages that the site does not have."""
+MOST_HOSTS = 60
+Origin = Literal["own", "shipped", "earlier"]
 
 
-def options_of(name: str) -> tuple[str, ...]:
-    """Returns the options of `up` for its cluster."""
-    scenario = scenario_of(name)
-    return "--profile", scenario.shape.profile, "--workers", str(scenario.shape.workers), "--seed", str(scenario.seed)
+@dataclass(frozen=True, slots=True)
+class Packed:
+    """A lesson with the texts of its Python `files`. Their paths and the lesson's folder are relative.
+
+    It is the lecturer's `own`, or `shipped`, or an `earlier` one that only links lead to."""
+
+    name: str
+    lesson: Lesson
+    files: Mapping[str, str]
+    origin: Origin
+
+    def to_json(self) -> str:
+        return json.dumps(asdict(self))
+
+    def unpack(self, root: Path) -> Lesson:
+        """Writes the files below `root`, and returns the lesson that runs them."""
+        for name, text in self.files.items():
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(text, "utf-8")
+        (root / self.lesson.folder).mkdir(parents=True, exist_ok=True)
+        return replace(self.lesson, folder=str(root / self.lesson.folder))
 
 
-def stops_of(name: str) -> int:
-    return sum(step.action == "say" for step in scenario_of(name).timeline)
-
-
-async def play(name: str, session: Session, say: Callable[[str], None]) -> None:
-    from cluster._library.injection.strike import strike
-
-    scenario, context = scenario_of(name), LiveContext(session)
-    context.typed = name
-    await strike(context, scenario, scenario.seed, on_say=say)
+def unpacked(name: str) -> Lesson:
+    """Writes its files into a folder of their own, apart from the visitor's. Raises UsageError."""
+    known = {file.stem: file for file in matching(PACKED, "*.json")}
+    if name not in known:
+        raise UsageError(f"this site has no lesson {name!r:.60}", remedy=f"one of {', '.join(known)}")
+    data = json.loads(known[name].read_bytes())
+    packed = Packed(**data | {"lesson": Lesson(**data["lesson"])})
+    return packed.unpack(Path.cwd() / ".lessons" / name)

@@ -19,7 +19,10 @@ from cluster._base.errors import UsageError
 
 FORMAT = 1
 MOST_LETTERS, MOST_BYTES, MOST_INPUTS, MOST_FILES, MOST_SECONDS = 60_000, 300_000, 500, 10, 3600.0
-COMMAND, CLICK, FILE, INTERRUPT, LESSON = "command", "click", "file", "interrupt", "lesson"
+COMMAND, CLICK, FILE, INTERRUPT = "command", "click", "file", "interrupt"
+_LESSON = "lesson"
+"""In the links of earlier releases, a lesson is an input."""
+_EARLIER_LESSONS = {"lesson-partition": "earlier-lesson-partition"}
 CLICKS = ("strike", "heal", "clients", "time", "choose")
 """The operations of the page that reach the cluster."""
 _FILE_NAME = re.compile(r"[A-Za-z0-9][\w-]{0,50}\.(yaml|yml|json|py)", re.ASCII)
@@ -29,7 +32,7 @@ _FILE_NAME = re.compile(r"[A-Za-z0-9][\w-]{0,50}\.(yaml|yml|json|py)", re.ASCII)
 class Input:
     """Something that the student has done.
 
-    `name` is a click's operation, a file or a lesson. `text` is a command line or a file's content, and `body`
+    `name` is a click's operation or a file. `text` is a command line or a file's content, and `body`
     belongs to a click. A command reads in another way while the time `is_stopped`."""
 
     time: float
@@ -44,8 +47,8 @@ class Input:
 class Moment:
     """A state of the cluster, given by what leads to it.
 
-    `up` are the options of that command, with the seed, and `files` those that existed then. `digest` is that of the
-    cluster at `time`, as the `release` has played it."""
+    `up` are the options of that command, with the seed, and `files` those that existed then. Instead of `up`, it may
+    name a `lesson` of the site. `digest` is that of the cluster at `time`, as the `release` has played it."""
 
     up: tuple[str, ...] = ()
     files: Mapping[str, str] = field(default_factory=dict)
@@ -54,6 +57,7 @@ class Moment:
     digest: str = ""
     release: str = ""
     format: int = FORMAT
+    lesson: str = ""
 
     def all_files(self) -> list[tuple[str, str]]:
         return [*self.files.items(), *((each.name, each.text) for each in self.inputs if each.kind == FILE)]
@@ -84,6 +88,8 @@ def check_file_name(name: str) -> None:
 def link_of(moment: Moment) -> str:
     """Returns the part of the address after `#`. Raises UsageError if no page would open it."""
     data = asdict(moment)
+    if not moment.lesson:  # so that a site of an earlier release opens it too
+        del data["lesson"]
     data["inputs"] = [{key: value for key, value in each.items() if value or key == "time"} for each in data["inputs"]]
     packed = zlib.compress(json.dumps(data, separators=(",", ":")).encode(), 9)
     link = base64.urlsafe_b64encode(packed).decode().rstrip("=")
@@ -111,9 +117,17 @@ def read_link(link: str) -> Moment:
     for name, _ in moment.all_files():
         check_file_name(name)
     for each in moment.inputs:
-        is_known = each.kind in (COMMAND, FILE, INTERRUPT, LESSON) or (each.kind == CLICK and each.name in CLICKS)
+        is_known = each.kind in (COMMAND, FILE, INTERRUPT, _LESSON) or (each.kind == CLICK and each.name in CLICKS)
         _require(is_known, "has an input that this release does not know")
-    return moment
+    return _with_lesson_named(moment)
+
+
+def _with_lesson_named(moment: Moment) -> Moment:
+    lesson = next((each.name for each in moment.inputs if each.kind == _LESSON), None)
+    if lesson is None:
+        return moment
+    inputs = tuple(each for each in moment.inputs if each.kind != _LESSON)
+    return replace(moment, up=(), lesson=_EARLIER_LESSONS.get(lesson, lesson), inputs=inputs)
 
 
 def _require(holds: bool, otherwise: str) -> None:

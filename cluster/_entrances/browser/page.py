@@ -13,15 +13,15 @@ import sys
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextvars import Context
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from cluster._base.config import parse
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import called_as
-from cluster._entrances.browser import lessons, moments, prompt
-from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, INTERRUPT, LESSON, Input, Moment
+from cluster._entrances.browser import moments, prompt
+from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, INTERRUPT, Input, Moment
 from cluster._entrances.browser.player import NAME, Hooks, Player, is_input_click, write_file
 from cluster._entrances.ui.history import State, encode
 from cluster._entrances.ui.operations import Body
@@ -50,6 +50,12 @@ class _Other:
 
     def facts(self) -> Message:
         return {"since": self.since, "position": self.position, "end": self.end.time, "digest": self.end.digest}
+
+
+def _checked_files(files: Mapping[str, Any]) -> dict[str, str]:
+    for name in files:
+        moments.check_file_name(name)
+    return {name: str(text) for name, text in list(files.items())[-moments.MOST_FILES :]}
 
 
 class Page:
@@ -118,8 +124,8 @@ class Page:
         own |= {"files": player.files, "busy": player.runs_command, "mistakes": player.mistakes()}
         if player.repeats_until is not None:
             own["repeating"] = {"now": player.now, "until": player.repeats_until}
-        if (lesson := player.lesson) is not None:
-            own["lesson"] = {**asdict(lesson), "teaches": lessons.scenario_of(lesson.name).teaches}
+        if player.lesson_name:
+            own["lesson"] = player.lesson_name
         return player.operations.state(player.operations.live(NAME)) | {k: encode(v) for k, v in own.items()}
 
     # ── requests ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -142,8 +148,6 @@ class Page:
             return await self.player.submit(Input(0.0, CLICK, operation, body=given))
         if (operation, body.id) == ("time", "save"):
             return await self._save_scenario()
-        if (operation, body.id, body.text) == ("time", "back", ""):
-            self._refuse_undoing_a_lesson()
         if operation == "time":
             return await self.player.operations.changing[operation](body)
         if operation == "log" and body.id.startswith("Pod/"):
@@ -158,11 +162,6 @@ class Page:
         await self.player.operations.changing["time"](Body(cluster=NAME, id="react"))
         return result
 
-    def _refuse_undoing_a_lesson(self) -> None:
-        """The lesson would repeat its fault in the very instant to which the cluster returns."""
-        if (lesson := self.player.lesson) is not None and not lesson.is_changed:
-            raise UsageError("you have made no fault to undo", remedy="type `time back 1s` to go back in the lesson")
-
     async def _save_scenario(self) -> dict[str, Any]:
         async with Session.at(self.player.layout.root, observer=True, time="real") as session:
             text = await TimeControl(session).scenario("my-scenario")
@@ -170,9 +169,11 @@ class Page:
         return {"text": "saved", "command": "capstan run my-scenario.yaml", "download": download}
 
     async def _open(self, body: Body) -> dict[str, Any]:
-        """Opens the link in `text`, or else a new cluster. Code runs only if the reader has agreed (`on`)."""
-        moment = moments.read_link(body.text) if body.text else Moment()
-        if moment.code() and not body.on:
+        """Opens the link in `text`, or else a new cluster. Code runs only if the reader has agreed (`on`).
+
+        A new cluster gets the files in `entry`, which the browser has kept. It runs none of them."""
+        moment = moments.read_link(body.text) if body.text else Moment(files=_checked_files(body.entry))
+        if body.text and moment.code() and not body.on:
             return {"code": moment.code()}
         await self._start_anew(moment, shows_commands=True)
         if not body.text:
@@ -182,26 +183,17 @@ class Page:
         if body.text and (await self.player.moment()).digest != moment.digest:
             self._warning += " It has not led to the same state as for its author."
         self._changed.set()
-        return {}
+        return {"lesson": moment.lesson, "files": dict(moment.all_files())} if body.text else {}
 
     async def _recover(self, body: Body) -> None:
         """Opens a new cluster with the transcript (`text`) and the files (`entry`) of a worker that was given up."""
-        for name in body.entry:
-            moments.check_file_name(name)
+        files = _checked_files(body.entry)
         self._write(body.text)
-        await self._start_anew(Moment(files=body.entry))
+        await self._start_anew(Moment(files=files))
         await self.player.run(1.0)
 
     async def _begin_lesson(self, body: Body) -> None:
-        await self._start_anew(Moment(lessons.options_of(body.id), self._files()))
-        self._spawn(self._teach(body.id))
-        await self.player.run(1.0)
-
-    async def _teach(self, name: str) -> None:
-        try:
-            await self.player.submit(Input(0.0, LESSON, name))
-        except (UsageError, StatusError, OSError) as error:
-            self._write(f"the lesson has ended: {error}\n")
+        await self._start_anew(Moment(files=self._files(), lesson=body.id))
 
     def _files(self) -> dict[str, str]:
         return dict(self._player.files) if self._player else {}
@@ -226,8 +218,6 @@ class Page:
             return await self._up(words[1:])
         if self._is_stepping and words[:2] != ["time", "stop"]:
             raise UsageError("`time step` still runs", remedy="wait for it, or type `time stop`")
-        if words == ["time", "back"]:
-            self._refuse_undoing_a_lesson()
         if words[:2] == ["time", "choose"] and words[2:] and not any(word.startswith("-") for word in words):
             self._write(f"{(await self._choose(Body(text=' '.join(words[2:]))))['text']}\n")
             return 0

@@ -10,10 +10,10 @@ import asyncio
 import itertools
 import time
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import Context
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -25,10 +25,11 @@ from cluster._base.config import ClusterSpec, parse
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.name_ranges import listed
 from cluster._entrances.browser import lessons, prompt
-from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, LESSON, Input, Moment
+from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, Input, Moment
 from cluster._entrances.ui.operations import Body, Operations
 from cluster._library.connection.session import Session, save_spec
 from cluster._library.lifecycle.boot import start_simulated_hosts
+from cluster._library.simulation import playing
 from cluster._library.simulation.files import OTHER_OUTCOME
 from cluster._library.simulation.launch import mark_folder
 from cluster._library.simulation.server import status
@@ -40,9 +41,7 @@ from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.control_protocol import Message
 
 NAME = "dev"
-MOST_HOSTS = 60
-_ENGINES = ("raft", "eventual")
-"""The others are programs or packages that the site does not have."""
+MOST_HOSTS = lessons.MOST_HOSTS
 _SUBNET = 77
 _SEATS_EACH = 100
 _LOG_NOTES = 0.02
@@ -60,17 +59,6 @@ class Hooks:
     go_back: Callable[[Message], None]
 
 
-@dataclass(slots=True)
-class Lesson:
-    """A lesson's progress. `said` has the time and text of each stop. An input of the student's sets `is_changed`."""
-
-    name: str
-    stops: int
-    said: list[tuple[float, str]] = field(default_factory=list)
-    is_changed: bool = False
-    is_over: bool = False
-
-
 def plan(moment: Moment, where: Path) -> tuple[ClusterSpec, int]:
     """Returns the spec and the seed. The moment's files have to be written. Raises UsageError."""
     given = options.from_words(moment.up)
@@ -85,8 +73,8 @@ def plan(moment: Moment, where: Path) -> tuple[ClusterSpec, int]:
     if 2 * given.get("workers", 0) > MOST_HOSTS:
         raise UsageError(f"a browser takes {MOST_HOSTS // 2} workers", place="--workers")
     spec = options.standing_simulated_spec(where, given | {"subnet": _SUBNET})
-    if spec.engine not in _ENGINES:
-        raise UsageError(f"a browser cannot run {spec.engine}", place="--store", remedy=" or ".join(_ENGINES))
+    if spec.engine not in lessons.ENGINES:
+        raise UsageError(f"a browser cannot run {spec.engine}", place="--store", remedy=" or ".join(lessons.ENGINES))
     return spec, given.get("seed", 0)
 
 
@@ -97,7 +85,7 @@ class Player:
         self.layout = Layout.of(Path.cwd() / ".capstan" / NAME)
         self.inputs: list[Input] = []
         self.files = dict(moment.files)
-        self.lesson: Lesson | None = None
+        self.lesson = lessons.unpacked(moment.lesson) if moment.lesson else None
         self.operations = Operations(NAME, hooks.notify, has_runs=False)
         self.began = 0.0
         """The time at which the cluster was up."""
@@ -112,7 +100,11 @@ class Player:
         self._hooks = hooks
         self._tasks: dict[asyncio.Task[Any], str] = {}
         self._turn = asyncio.Lock()
-        self._spec, self.seed = plan(moment, self.layout.root)
+        if self.lesson is None:
+            self._spec, self.seed = plan(moment, self.layout.root)
+        else:
+            scenario = self.lesson.scenario()
+            self._spec, self.seed = playing.spec_of(scenario), scenario.seed
 
     def open(self) -> None:
         """Makes the folder and the server, for a cluster without hosts."""
@@ -123,7 +115,7 @@ class Player:
         for path in root.iterdir():
             if path.name != OTHER_OUTCOME:
                 remove_tree(path) if path.is_dir() else path.unlink()
-        settings = mark_folder(self.layout, self._spec, self.seed, "info")
+        settings = mark_folder(self.layout, self._spec, self.seed, "info", plays=self.lesson is not None)
         save_spec(root, self._spec)
         self.pace, hooks = LoopPace(self._hooks.is_idle), self._hooks
         self.server = Context().run(InProcessServer, self.layout, settings, self.pace, hooks.facts, hooks.go_back)
@@ -143,6 +135,10 @@ class Player:
         return self.server.simulation.now
 
     @property
+    def lesson_name(self) -> str:
+        return self._moment.lesson
+
+    @property
     def runs_command(self) -> bool:
         return COMMAND in self._tasks.values()
 
@@ -152,6 +148,8 @@ class Player:
         self.began = self.now
         await self.server.reach(self.now)
         self._context(1).run(self.operations.live(NAME).open)
+        if self.lesson is not None:
+            await self._spawn(self._reach_first_stop(self.lesson), 0)
         for each in self._moment.inputs:
             await self.server.reach(max(each.time, self.now), hurries=True)
             self.pace.is_stopped = each.is_stopped
@@ -166,9 +164,20 @@ class Player:
     async def _boot(self) -> None:
         try:
             async with Session.at(self.layout.root) as session:
-                await start_simulated_hosts(session, store_trace=_LOG_NOTES)
+                if self.lesson is None:
+                    await start_simulated_hosts(session, store_trace=_LOG_NOTES)
+                else:
+                    await playing.begin(session, self.lesson)
         except UsageError as error:
             self.boot_error = error
+
+    async def _reach_first_stop(self, lesson: playing.Lesson) -> None:
+        """The page watches meanwhile, since a cluster that stands still answers no question."""
+        await self.server.reach(self.now)
+        self.server.release()
+        async with Session.at(self.layout.root, observer=True, time="real") as session:
+            await playing.reach_first_stop(session, lesson)
+        self.began = self.now
 
     def mistakes(self) -> list[str]:
         """Returns why hosts and their tasks have ended, each reason once, and why the simulation cannot go on."""
@@ -205,19 +214,17 @@ class Player:
         return replace(self._moment, inputs=tuple(self.inputs), time=self.now, digest=digest)
 
     def inputs_before(self, time: float, position: int, *, undoes: bool) -> tuple[Input, ...]:
-        """Returns the inputs that going back keeps: the earlier ones, and a lesson.
+        """Returns the inputs that going back keeps: the earlier ones.
 
         Only the `position` in the simulation's log tells the inputs of one instant apart. That of an undo lies in the
         input that it takes back."""
         count = bisect_right(self._positions, position) - 1 if undoes else bisect_left(self._positions, position)
         numbered = enumerate(self.inputs)
-        return tuple(given for at, given in numbered if at < count or given.time < time or given.kind == LESSON)
+        return tuple(given for at, given in numbered if at < count or given.time < time)
 
     def _begin(self, new: Input, write: Callable[[str], None]) -> asyncio.Task[Any]:
         self.inputs.append(new)
         self._positions.append(self.server.timeline.position)
-        if self.lesson is not None and _changes_cluster(new):
-            self.lesson.is_changed = True
         task = self._spawn(self._carry_out(new, write), 1 + len(self.inputs))
         self._tasks[task] = new.kind
         return task
@@ -245,30 +252,10 @@ class Player:
         if new.kind == FILE:
             self.files[new.name] = new.text
             return write_file(new.name, new.text)
-        if new.kind == LESSON:
-            return await self._teach(new.name)
         for task, kind in self._tasks.items():
             if kind == COMMAND:
                 task.cancel()
         return None
-
-    async def _teach(self, name: str) -> None:
-        lesson = self.lesson = Lesson(name, lessons.stops_of(name))
-
-        def say(text: str) -> None:
-            if not lesson.is_changed:  # after that, the text may be untrue
-                lesson.said.append((self.now, text))
-                lesson.is_over = len(lesson.said) == lesson.stops
-                self.operations.live(NAME).connection.clients.switch(True)
-                if self.repeats_until is None:
-                    self.pace.stop()
-                self._hooks.notify()
-
-        try:
-            async with Session.at(self.layout.root, observer=True, time="follows") as session:
-                await lessons.play(name, session, say)
-        finally:
-            lesson.is_over = True
 
     async def run(self, speed: float) -> None:
         # An input that was typed during the start waits for the time to rest, and would wait for ever once it runs.
@@ -293,14 +280,6 @@ class Player:
 
 def is_input_click(operation: str, verb: str) -> bool:
     return operation in ("strike", "heal", "clients", "choose") or (operation, verb) == ("time", "until")
-
-
-def _changes_cluster(new: Input) -> bool:
-    looking: Sequence[str] = ("get", "describe", "status", "top", "logs", "placement", "time")
-    if new.kind == COMMAND:
-        with suppress(UsageError, IndexError):
-            return prompt.words_of(new.text)[0] not in looking
-    return new.kind == CLICK and new.name in ("strike", "heal", "choose")
 
 
 def write_file(name: str, text: str) -> None:

@@ -12,15 +12,17 @@ import subprocess
 import tarfile
 import tempfile
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries, matching
-from cluster._entrances.browser.lessons import LESSONS, scenario_of
+from cluster._entrances.browser.lesson_packing import pack_all
+from cluster._entrances.browser.lessons import PACKED, Packed
 from cluster._entrances.ui.asset_files import asset_files
 from cluster._experiments.execution.source import version
 from cluster._experiments.scenario.parse_context import SHIPPED
+from cluster._library.notices import notice
 
 PYODIDE = "314.0.8"
 _PYODIDE_SHA512 = "74Wq1kXOC+CCEzAfxuRAO701nAcCMLjf8NrwvWpu8S41dVMXwXmLQ05dYB+F4e46AdnGo0oq7YHSVUpHsoarLQ=="
@@ -52,15 +54,17 @@ _POLICY = "default-src 'self'; object-src 'none'; base-uri 'none'; form-action '
 _MARK = "site.json"
 
 
-def write_site(folder: Path) -> int:
-    """Returns its bytes. Raises UsageError and writes nothing, as for a folder with other files than a site's."""
+def write_site(folder: Path, own_lessons: Sequence[str] = ()) -> int:
+    """Returns its bytes. Raises UsageError and writes nothing, as for a wrong lesson or a folder with other files."""
     earlier = _earlier_files(folder)
     if not (shutil.which("npm") and shutil.which("node")):
         raise UsageError(
             "npm is not installed", place="--static", remedy="install Node.js 20 or later, which has it", status=1
         )
+    lessons = pack_all(own_lessons)
+    notice("Packing Python and Capstan for the browser, which takes about a minute.")
     with tempfile.TemporaryDirectory(prefix="capstan-site-") as name:
-        files = _site_files(Path(name))
+        files = _site_files(Path(name), lessons)
     for name in earlier:
         (folder / name).unlink(missing_ok=True)
     for name, data in files.items():
@@ -82,7 +86,7 @@ def _earlier_files(folder: Path) -> list[str]:
         ) from None
 
 
-def _site_files(work: Path) -> dict[str, bytes]:
+def _site_files(work: Path, lessons: Sequence[Packed]) -> dict[str, bytes]:
     """Returns the files by their names, each of which ends in a way that all common web servers know.
 
     A browser refuses a module that is not sent as JavaScript, as nginx does not send `.mjs`. IIS sends no file at all
@@ -91,6 +95,8 @@ def _site_files(work: Path) -> dict[str, bytes]:
     with zipfile.ZipFile(work / "source.zip", "w") as source:
         for name, path in _sources():
             source.writestr(name, path.read_bytes())
+        for each in lessons:
+            source.writestr(f"{PACKED.name}/{each.name}.json", each.to_json())
     _run("Pyodide could not run Capstan", "node", _HERE / "assets" / "pack.mjs", work, folder=work)
     python = {"start.bin": (work / "start.bin").read_bytes()}
     for path in (work / "python_stdlib.zip", work / "pyodide/pyodide.asm.wasm", work / "pyodide/pyodide.asm.mjs"):
@@ -106,8 +112,8 @@ def _site_files(work: Path) -> dict[str, bytes]:
     files = {f"python/{name}": data for name, data in python.items()} | _page_files() | {"LICENSES.txt": _licenses()}
     digest = hashlib.sha256(b"".join(files.values())).hexdigest()[:16]
     files["offline.js"] = f'const CACHE = "{digest}";\n'.encode() + (_HERE / "assets/offline.js").read_bytes()
-    lessons = [{"name": name, "label": label, "title": scenario_of(name).title} for name, label in LESSONS.items()]
-    site = {"release": version(), "bytesUntilStart": first, "lessons": lessons, "files": sorted(files)}
+    listed = [{"name": each.name, "title": each.lesson.title, "origin": each.origin} for each in lessons]
+    site = {"release": version(), "bytesUntilStart": first, "lessons": listed, "files": sorted(files)}
     return files | {_MARK: json.dumps(site).encode()}
 
 
@@ -165,5 +171,5 @@ def _sources() -> Iterator[tuple[str, Path]]:
         for path in matching(origin.parent, "**/*.py"):
             if not (relative := path.relative_to(origin.parents[1]).as_posix()).startswith(_LEFT_OUT):
                 yield relative, path
-    for path in sorted((*matching(SHIPPED, "lesson-*.yaml"), *matching(SHIPPED, "manifests/*.yaml"))):
+    for path in sorted(matching(SHIPPED, "manifests/*.yaml")):
         yield f"scenarios/{path.relative_to(SHIPPED).as_posix()}", path

@@ -14,6 +14,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
+from cluster._base.program import command_line
 from cluster._entrances.cli import hunt_coverage
 from cluster._entrances.cli.campaign_progress import (
     ProgressPrinter,
@@ -156,6 +157,8 @@ class _Printer(ProgressPrinter):
             self.say(f"    {line}")
         if minimal.walkthrough is not None and minimal.verdict is not None and minimal.walkthrough.steps:
             self.say("\n".join(["", *minimal.walkthrough.lines(), f"VIOLATED: {minimal.verdict.reason}"]))
+            if not minimal.shrunk.failing.schedule:  # a file does not state one
+                self.say(f"see these steps in a browser: {command_line('ui', minimal.file)}")
 
 
 def _notes(hunt: Hunt) -> list[str]:

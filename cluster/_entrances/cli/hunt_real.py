@@ -20,7 +20,6 @@ from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text, outcomes_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from cluster._entrances.cli.hunt_progress import hits_line, judged_lines, untried_lines
-from cluster._experiments.campaign.artifacts import MINIMAL
 from cluster._experiments.campaign.driver import check_new_folder
 from cluster._experiments.campaign.real_shrink import Rate
 from cluster._experiments.campaign.result import Result
@@ -32,6 +31,7 @@ from cluster._experiments.hunt.fault_model import key_of
 from cluster._experiments.hunt.realizing import faults_of
 from cluster._experiments.scenario import application, reader
 from cluster._experiments.scenario.components import with_pod_network
+from cluster._experiments.scenario.files import MINIMAL
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.own_client import USUAL_CHECKS
 from cluster._library.connection.session import STATE

@@ -11,7 +11,7 @@ import asyncio
 import socket
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import orjson
 from aiohttp import WSCloseCode, web
@@ -25,8 +25,12 @@ from cluster._entrances.ui.history import encode
 from cluster._entrances.ui.live import Live
 from cluster._entrances.ui.operations import Body, Operations
 from cluster._entrances.ui.stream import send_changes
+from cluster._library.connection.session import Session
 from cluster._library.experiments.runs import COMPARISON, PAGE
 from cluster._library.output_filter import OutputFilter
+
+if TYPE_CHECKING:
+    from cluster._library.simulation.playing import Lesson
 
 GRACE = 3.0
 """Seconds without any page after which faults are healed: loading the page again takes less."""
@@ -57,6 +61,17 @@ class Server:
         self.app.router.add_get("/stream", self._stream)
         self.app.router.add_post("/session", self._session)
         self.app.router.add_post("/api/{name}", self._operate)
+
+    async def open_lesson(self, cluster: str, lesson: Lesson) -> None:
+        """Watches the cluster on its way to the first stop, since one that stands still answers no question."""
+        from cluster._library.simulation.playing import reach_first_stop
+
+        live = self._operations.live(cluster)
+        live.open()
+        while "cluster" not in live.picture.values and not live.picture.values.get("problem"):  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+        async with Session.at(live.layout.root, observer=True, time="real") as session:
+            await reach_first_stop(session, lesson)
 
     def _notify(self) -> None:
         for changed in self._pages.values():
@@ -157,8 +172,12 @@ def _json(value: Any) -> web.Response:
 
 
 @asynccontextmanager
-async def serving(cluster: str, port: int, on_used: Callable[[str], None], *, read_only: bool) -> AsyncIterator[str]:
-    """Gives the address that opens the page. `port`: 0 for a free one. `on_used`: as for `Guards`."""
+async def serving(
+    cluster: str, port: int, on_used: Callable[[str], None], *, read_only: bool, lesson: Lesson | None = None
+) -> AsyncIterator[str]:
+    """Gives the address that opens the page. `port`: 0 for a free one. `on_used`: as for `Guards`.
+
+    If the cluster has just begun a `lesson`, it is taken to the first stop."""
     try:
         listener = socket.create_server((ADDRESS, port))
     except OSError as error:
@@ -169,7 +188,9 @@ async def serving(cluster: str, port: int, on_used: Callable[[str], None], *, re
         runner = web.AppRunner(server.app, access_log=None, shutdown_timeout=1.0)
         await runner.setup()
         try:
+            if lesson is not None:
+                await server.open_lesson(cluster, lesson)
             await web.SockSite(runner, listener).start()
-            yield guards.address
+            yield guards.address if lesson is None else guards.address.replace("/#", "/?view=projector#")
         finally:
             await runner.cleanup()

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
@@ -47,7 +47,7 @@ class ActiveFault:
     in_force_at: float = -math.inf
 
 
-OnSay = Callable[[str], None]
+OnSay = Callable[[Mapping[str, Any]], None]
 
 
 class Timeline:
@@ -55,7 +55,7 @@ class Timeline:
         self.context = context
         self.observer = observer
         self.on_say: OnSay | None = None
-        """Receives the text of each entry `say`."""
+        """Receives the fields of each entry `say`."""
         self.resolver = TargetResolver(observer)
         self.conditions = ConditionEvaluator(observer, self.resolver)
         self.results: dict[int, ActionResult] = {}
@@ -202,7 +202,7 @@ class Timeline:
             case "say":
                 self._log.add_timeline_event(str(step.args["text"]), step.place)
                 if self.on_say is not None:
-                    self.on_say(str(step.args["text"]))
+                    self.on_say(step.args)
             case "sync":
                 await self.context.world.sync_volumes()
                 self._log.add_timeline_event("all volumes are synced", step.place)

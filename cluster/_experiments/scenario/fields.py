@@ -226,6 +226,12 @@ def _any_text(_: FieldSpec, part: YamlPart, __: ParseContext) -> str:
     return part.text
 
 
+def _texts(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[str, ...]:
+    if not part.is_list:
+        raise UsageError(f"{part.describe_type()} where a list of texts is meant", remedy="such as [It stays, It goes]")
+    return tuple(_any_text(spec, item, reading) for item in part.items())
+
+
 def _condition(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Condition:
     found = replace(condition.parse(_text(part, "a condition")), place=part.place)
     if not found.cluster and found.subject not in OF_THE_WHOLE:
@@ -438,6 +444,7 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "word": _word,
     "words": _words,
     "text": _any_text,
+    "texts": _texts,
     "condition": _condition,
     "conditions": _conditions,
     "object": _objects,

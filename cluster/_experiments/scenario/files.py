@@ -19,6 +19,8 @@ from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.parse_context import OUTAGES, SHIPPED, CheckSchemas
 from cluster._experiments.scenario.yaml_source import YamlPart
 
+MINIMAL = "minimal.yaml"
+"""The smallest scenario in the folder of a finding."""
 TOPICS = {
     "cap": "minority-with-leader",
     "partition": "minority-with-leader",

@@ -21,6 +21,8 @@ HUB_MASTERS = 1
 """The hub of a federation has this many masters unless a scenario says otherwise, as with `federation up`."""
 Expected = Literal["ok", "violated", "unknown"]
 """What a check is expected to say: a lesson may be that something breaks."""
+LESSON_PARTS = ("map", "workers", "logs", "sides", "messages", "requests", "controls")
+"""The parts of the page that an entry `say` can name."""
 Program = str | tuple[str, ...]
 """A check or a generator of the user: a Python function as "file.py:function", or the words of a command."""
 

@@ -21,6 +21,7 @@ from cluster._experiments.scenario.sections import STEP
 from cluster._experiments.scenario.yaml_source import YamlPart, null_part, suggest
 
 NESTS = ("parallel", "sequence")
+_MOST_ANSWERS = 6
 _OWN = {"wait": "for", "heal": "name"}
 """What beside these actions is their own field, and not every entry's."""
 
@@ -94,6 +95,8 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
     _agree(step, common, action, reading)
     if step.one_by_one and not broken:
         _check_turns(step, common["oneByOne"], reading)
+    if name == "say" and not broken:
+        _check_question(step, part, reading)
     reading.steps.append((step, part))
     if broken:
         reading.invalid_steps.add(id(step))
@@ -105,6 +108,17 @@ def first_target(sequence: Step) -> Target | None:
     return next(
         (each for step in sequence.steps for each in step.args.get("targets") or step.args.get("from") or ()), None
     )
+
+
+def _check_question(step: Step, part: YamlPart, reading: ParseContext) -> None:
+    answers, right = step.args["ask"], step.args["answer"]
+    if answers and not 2 <= len(answers) <= _MOST_ANSWERS:
+        reading.problems.add(part, f"`ask` takes 2 to {_MOST_ANSWERS} answers", "such as [It stays, It goes]")
+    elif len(set(answers)) < len(answers) or "" in answers:
+        reading.problems.add(part, "an answer of `ask` is empty or stands twice", "answers that tell outcomes apart")
+    elif right and right not in answers:
+        remedy = suggest(right, answers) if answers else "list the possible answers under `ask`"
+        reading.problems.add(part, f"the answer {right!r:.60} is none of those in `ask`", remedy)
 
 
 def _check_turns(step: Step, part: YamlPart, reading: ParseContext) -> None:

@@ -17,7 +17,7 @@ from cluster._experiments.execution.injector import out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import RunLog
-from cluster._experiments.execution.timeline import ActiveFault, OnSay, Timeline
+from cluster._experiments.execution.timeline import ActiveFault, Timeline
 from cluster._experiments.scenario import semantics
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Scenario
@@ -36,11 +36,8 @@ OnFault = Callable[[ActionResult, float], None]
 class _SharedTimeline(Timeline):
     """A timeline on a cluster that others use too: a fault is over as soon as one of them has healed it."""
 
-    def __init__(
-        self, context: RunContext, observer: Observer, on_fault: OnFault | None = None, on_say: OnSay | None = None
-    ) -> None:
+    def __init__(self, context: RunContext, observer: Observer, on_fault: OnFault | None = None) -> None:
         super().__init__(context, observer)
-        self.on_say = on_say
         self._on_fault = on_fault
 
     async def _act(self, act: ActionContext) -> ActionResult:
@@ -88,12 +85,10 @@ def with_duration(scenario: Scenario, lasting: float | str, option: str) -> Scen
     return replace(scenario, timeline=(step,))
 
 
-async def strike(
-    standing: RunContext, scenario: Scenario, seed: int, on_fault: OnFault | None = None, on_say: OnSay | None = None
-) -> RunLog:
+async def strike(standing: RunContext, scenario: Scenario, seed: int, on_fault: OnFault | None = None) -> RunLog:
     """Returns the log of what was done, with the evidence. Faults are undone however it ends."""
     async with as_own_run(standing.world) as custody:
-        return await _strike(standing, custody, scenario, seed, on_fault, on_say)
+        return await _strike(standing, custody, scenario, seed, on_fault)
 
 
 async def _strike(
@@ -102,7 +97,6 @@ async def _strike(
     scenario: Scenario,
     seed: int,
     on_fault: OnFault | None,
-    on_say: OnSay | None,
 ) -> RunLog:
     world, steps = standing.world, list(semantics.walk_steps(scenario.timeline))
     waits = sum(s.within for s in steps if s.action == "await" or s.when is not None)
@@ -116,7 +110,7 @@ async def _strike(
     context.deadline = began + semantics.minimum_duration(scenario.timeline) + waits + MARGIN
     context.member_contexts, context.custody = {}, custody
     observer = Observer(context)
-    timeline = _SharedTimeline(context, observer, on_fault, on_say) if is_shared else Timeline(context, observer)
+    timeline = _SharedTimeline(context, observer, on_fault) if is_shared else Timeline(context, observer)
     try:
         if any(isinstance(c, Condition) for s in steps for c in (s.when, s.until, s.args.get("condition"))):
             await observer.start()

@@ -182,26 +182,35 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
 
 async def _up_simulated(where: Path, boot: Boot, seed: int) -> Booted:
     """The cluster boots as fast as it goes, and then runs in real time. One that fails to boot is removed."""
+    start_simulator(where, boot, seed)
+    started = time.monotonic()
+    try:
+        async with Session.at(where) as session:
+            await start_simulated_hosts(session, wait=boot.wait)
+            await session.world.call("run", speed=1.0)
+    except BaseException:
+        simulator.stop(Layout.of(where))
+        raise
+    return Booted(1, started, time.monotonic())
+
+
+def start_simulator(where: Path, boot: Boot, seed: int, *, plays: bool = False) -> None:
+    """Starts a simulated cluster without hosts. If that fails, its folder is removed."""
     spec, layout = boot.spec, Layout.of(where)
     prepare_for_new(where)
     lock = take_folder(layout)
     try:
         try:
-            settings = simulator.mark_folder(layout, spec, seed, boot.log_level)
+            settings = simulator.mark_folder(layout, spec, seed, boot.log_level, plays)
             save_spec(where, spec)
             make_identities(where, spec, boot.cert_days)
             simulator.start(layout, settings, lock, _cores(replaced=spec.runs_own_code))
         finally:
             os.close(lock)
         remember(where)
-        started = time.monotonic()
-        async with Session.at(where) as session:
-            await start_simulated_hosts(session, wait=boot.wait)
-            await session.world.call("run", speed=1.0)
     except BaseException:
         simulator.stop(layout)
         raise
-    return Booted(1, started, time.monotonic())
 
 
 async def start_simulated_hosts(session: Session, *, wait: bool = True, store_trace: float = 0.0) -> None:

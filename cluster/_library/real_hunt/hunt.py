@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from cluster._experiments.campaign.artifacts import MINIMAL, MOST
+from cluster._experiments.campaign.artifacts import MOST
 from cluster._experiments.campaign.driver import MOST_SHRUNK, folder_name
 from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.real_shrink import OutOfTime, Rate, RealShrinker
@@ -24,6 +24,7 @@ from cluster._experiments.hunt.real_applications import THEMES
 from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, realize, scope_of, validate
 from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.scenario import writer
+from cluster._experiments.scenario.files import MINIMAL
 from cluster._experiments.scenario.model import Scenario
 from cluster._library.experiments.requirements import check_requirements
 from cluster._library.real_hunt.folder import HuntFolder, Progress

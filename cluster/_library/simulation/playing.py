@@ -3,23 +3,54 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from cluster._base.config import ClusterSpec
+from cluster._experiments.execution.context import SIM, cluster_spec
+from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.model import Scenario
 from cluster._library.connection.session import SPEC, Session
 from cluster._library.simulation.noting import note_spec
+from cluster._library.simulation.server.steps import SECONDS
 
 Sentence = tuple[float, Mapping[str, Any]]
-"""A time at which the cluster stops, and the fields of an entry `say`."""
+"""A time at which the cluster stops, and what is said then: the fields of an entry `say`, and further `lines`."""
+_LATENESS = 60.0
+"""Seconds by which the first stop may come later than in the rehearsal, which no page has watched."""
 
 
-async def begin(session: Session, scenario: Scenario, sentences: Sequence[Sentence] = ()) -> None:
-    """Begins the scenario in a cluster that has no hosts yet, was made to play, and has the scenario's spec and seed.
+@dataclass(frozen=True, slots=True)
+class Lesson:
+    """A scenario as it is played. Its `text` needs no other files than the Python files in and below `folder`.
+
+    `sentences` are said besides its entries `say`. `times` are those of all stops in a rehearsal (rehearsal.py)."""
+
+    title: str
+    text: str
+    place: str
+    folder: str
+    sentences: Sequence[Sentence]
+    times: Sequence[float]
+
+    def scenario(self) -> Scenario:
+        return reader.read(self.text, self.place, self.folder)
+
+
+def spec_of(scenario: Scenario) -> ClusterSpec:
+    """Returns the cluster as commands and the page have to know it. The runner gives the members their options."""
+    spec = cluster_spec(scenario, SIM)
+    return replace(spec, store_options={"show": True}) if scenario.shape.options.get("show") else spec
+
+
+async def begin(session: Session, lesson: Lesson) -> None:
+    """Begins it in a cluster that has no hosts yet, was made to play, and has the scenario's spec and seed.
 
     The time stays at 0. Raises UsageError if the simulator cannot run the scenario."""
     note_spec(session.world, session.folder / SPEC)
-    folder = str(Path(scenario.folder).resolve()) if scenario.folder else ""  # noqa: ASYNC240
-    if scenario.states_folder:  # reading the text enters that folder once more
-        folder = str(Path(scenario.place).resolve().parent)  # noqa: ASYNC240
-    await session.world.call("play", text=scenario.text, place=scenario.place, folder=folder, sentences=sentences)
+    await session.world.call("play", **asdict(lesson))
+
+
+async def reach_first_stop(session: Session, lesson: Lesson) -> None:
+    if not (await session.world.call("choices"))["play"]["said"]:
+        await session.world.call("step", to=SECONDS, seconds=lesson.times[0] + _LATENESS, kinds=[], hosts=[])

@@ -1,7 +1,7 @@
 // What the page has only without a server: its talk with the worker, the lessons, the prompt, files and links (page.py).
 
 import { Component } from "./preact.min.js";
-import { control } from "./cluster_time.js";
+import { forgetLesson, ofSite } from "./lesson.js";
 import { act, ask, model, toPresent, update } from "./model.js";
 import { Card, Text, empty, html, sign } from "./parts.js";
 
@@ -28,9 +28,33 @@ async def run(host):
 `;
 
 const site = await (await fetch("site.json")).json();
-const own = { progress: 0, code: null, blocked: "", saved: {}, prediction: {}, file: { name: "node.py", text: HOST }, typed: [], line: "" };
+const own = { progress: 0, code: null, blocked: "", saved: {}, beginning: "", file: { name: "node.py", text: HOST }, typed: [], line: "" };
 const waiting = new Map();
 let [worker, receive, requests, link, hasCode] = [null, null, 0, "", false];
+
+// ── the files that outlast a reload ──
+
+// Several sites may share one host name. A browser may refuse its storage, or have it full.
+const STORAGE = `files of ${location.pathname.replace(/index\.html$/, "")}`;
+
+function stored() {
+  try {
+    const { files = {}, file } = JSON.parse(localStorage.getItem(STORAGE)) ?? {};
+    return { files, file };
+  } catch {
+    return { files: {} };
+  }
+}
+
+function store(changes) {
+  try {
+    localStorage.setItem(STORAGE, JSON.stringify({ ...stored(), ...changes }));
+  } catch {
+    update({ notice: { tone: "fail", text: "This browser does not keep your files. Copy them before you load the page again." } });
+  }
+}
+
+Object.assign(own.file, stored().file);
 
 // ── the worker ──
 
@@ -46,10 +70,15 @@ async function keepFiles() {
 
 async function open(agreed = false) {
   Object.assign(own, { code: null, blocked: "", saved: {} });
-  hasCode ||= agreed;
+  hasCode ||= agreed || (Boolean(link) && site.lessons.some((lesson) => lesson.origin === "own"));
+  forgetLesson();
   if (link) update({ notice: null });
   try {
-    own.code = (await ask("open", { text: link, on: agreed })).code;
+    const { code, lesson, files = {} } = await ask("open", { text: link, on: agreed, entry: stored().files });
+    own.code = code;
+    const name = Object.keys(files).findLast((each) => each.endsWith(".py")) ?? Object.keys(files).at(-1);
+    if (name) Object.assign(own.file, { name, text: files[name] });
+    if (lesson && model.view === "cluster") update({ view: "projector" });
   } catch (error) {
     update({ notice: { text: error.message, tone: "fail" } });
     if (link) withoutLink();
@@ -143,7 +172,7 @@ function Progress() {
   return html`<label id="progress">${text} <progress value=${share}></progress></label>`;
 }
 
-const Consent = () => own.code && html`<${Card} id="consent" title="This link has a program">
+export const Consent = () => own.code && html`<${Card} id="consent" title="This link has a program">
   <p>It would run in this tab, and could then load from other sites and send to them. Read it, and run it only if you trust it.</p>
   ${own.code.map(([name, text]) => html`<h3>${name}</h3><${Text} label=${name} text=${visible(text)} />`)}
   <div class="row"><button id="agree" onClick=${() => open(true)}>Run it</button><button id="refuse" class="primary" onClick=${withoutLink}>Start without the link</button></div><//>`;
@@ -152,43 +181,37 @@ const Consent = () => own.code && html`<${Card} id="consent" title="This link ha
 const visible = (text) => text.replace(/[^\n\x20-\x7e]/gu, (letter) => (/\p{C}|\p{Z}/u.test(letter) ? `\\u{${letter.codePointAt(0).toString(16)}}` : letter));
 
 async function begin(name) {
-  Object.assign(own, { prediction: {}, blocked: "" });
+  Object.assign(own, { blocked: "", beginning: name });
+  hasCode ||= site.lessons.some((lesson) => lesson.name === name && lesson.origin === "own");
+  forgetLink();
+  forgetLesson();
+  toPresent();
+  update({ view: "cluster" });
   await act("lesson", { id: name });
+  own.beginning = "";
+  update(model.notice ? {} : { view: "projector" });
 }
 
-// What a lesson has said last, and whether the time still stands there.
-export function lessonStop() {
-  const { lesson, time } = model.live;
-  const [at, text] = (!lesson?.is_changed && lesson?.said.at(-1)) || [];
-  return text && time?.stopped && Math.abs(time.now - at) < 0.001 ? text : "";
-}
+ofSite.following = () => {
+  const index = site.lessons.findIndex(({ name }) => name === model.live.lesson);
+  const next = site.lessons[index + 1];
+  return next && next.origin === site.lessons[index]?.origin ? { title: next.title, begin: () => begin(next.name) } : undefined;
+};
+ofSite.Tools = () => html`<button id="share" class="quiet" onClick=${share}>${own.sharedAt === model.live.time?.now ? "Link is in the address" : "Link"}</button>
+  <button id="all-lessons" class="quiet" onClick=${() => update({ view: "cluster" })}>Lessons</button>`;
 
-function Lesson() {
-  const { lesson, repeating } = model.live;
-  const [count, text] = [lesson.said.length, lessonStop()];
-  const earlier = own.prediction[count - 1];
-  const goOn = (event) => {
-    event.preventDefault();
-    own.prediction[count] = event.target.elements.prediction.value;
-    control("run");
-  };
-  const again = count > 0 && html`<button id="otherwise" disabled=${repeating} onClick=${() => control("back", `${lesson.said[0][0]}s`)}>Go back, and try otherwise</button>`;
-  return html`<div id="lesson" class="stack">
-    ${text && earlier && html`<p class="muted">You had predicted: <bdi>${earlier}</bdi></p>`}
-    ${text && html`<p id="said">${text}</p>`}
-    ${lesson.is_changed && html`<p>You have changed what happens. ${lesson.is_over ? "" : "The lesson's own steps go on."} Compare shows how the outcomes differ.</p>`}
-    ${lesson.is_over ? html`<div class="row"><p id="teaches">${lesson.teaches}</p>${again}</div>` : text ? html`
-      <form class="row" key=${count} onSubmit=${goOn}><input name="prediction" aria-label="Your prediction" placeholder="Your prediction" autocomplete="off" />
-        <button id="go-on" class="primary">See what happens</button><span class="muted">Or click the map first, and break or heal something.</span></form>`
-      : !lesson.is_changed && empty("Watch the map. The lesson stops when it has a question.")}
-  </div>`;
-}
+const Lessons = ({ label, lessons }) => lessons.length > 0 && html`<div class="row"><b>${label}</b>${lessons.map(({ name, title }) => html`
+  <button id=${name.startsWith("lesson-") ? name : `lesson-of-${name}`} aria-pressed=${(own.beginning || model.live.lesson) === name}
+    disabled=${Boolean(own.beginning)} onClick=${() => begin(name)}><bdi>${title}</bdi></button>`)}</div>`;
 
-export const Top = () => html`<${Consent} />${!own.code && html`<section class="card" id="lessons">
-  <div class="row"><b>Lessons:</b>${site.lessons.map(({ name, label, title }) => html`
-    <button id=${name} title=${title} aria-pressed=${model.live.lesson?.name === name} onClick=${() => begin(name)}>${label}</button>`)}
-    ${model.live.warning && html`<p id="warning">${sign("unknown")} ${model.live.warning}</p>`}<${Progress} /></div>
-  ${model.live.lesson && html`<${Lesson} />`}</section>`}<${Mistakes} />`;
+export const asksConsent = () => Boolean(own.code);
+
+export function Top() {
+  const [theirs, shipped] = ["own", "shipped"].map((origin) => site.lessons.filter((lesson) => lesson.origin === origin));
+  return html`<section class="card" id="lessons">
+    <${Lessons} label="Lessons of this course:" lessons=${theirs} /><${Lessons} label=${theirs.length ? "More lessons:" : "Lessons:"} lessons=${shipped} />
+    ${model.live.warning && html`<p id="warning">${sign("unknown")} ${model.live.warning}</p>`}<${Progress} /></section><${Mistakes} />`;
+}
 
 // What has gone wrong in the user's code: the hosts and tasks that have ended, or why Python was started again.
 function Mistakes() {
@@ -207,6 +230,7 @@ async function share() {
   const result = await act("link");
   if (!result) return;
   link = result.link;
+  own.sharedAt = model.live.time?.now;
   history.replaceState(null, "", `${location.pathname}${location.search}#${link}`);
   const copied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
   update({ notice: { tone: "ok", text: `The address of this page now leads to this moment${copied ? ", and it is copied" : ""}.` } });
@@ -246,20 +270,26 @@ export class Prompt extends Component {
 export function Files() {
   const { file } = own;
   const isCode = file.name.endsWith(".py");
-  const edit = (key) => (event) => update(Object.assign(file, { [key]: event.target.value }) && {});
+  const change = (changes) => {
+    store({ file: Object.assign(file, changes) });
+    update();
+  };
+  const edit = (key) => (event) => change({ [key]: event.target.value });
   const use = (line) => async () => {
     hasCode ||= isCode;
     const { name, text } = file;
     if (!(await act("file", { name, text }))) return;
     own.saved[name] = text; // a host may block before the worker has sent its state again
+    const { [name]: _, ...others } = stored().files;
+    store({ files: { ...others, [name]: text }, file });
     if (!line) return;
     update({ view: "cluster" });
     await type(line);
   };
   const add = `--add ${file.name.slice(0, -3).toLowerCase().replaceAll("_", "-")}=${file.name}:run,count=3`;
-  return html`<${Mistakes} /><${Card} id="files" title="Your files" tools=${Object.entries(model.live.files || {}).map(([name, text]) => html`
-      <button class="quiet" onClick=${() => update(Object.assign(file, { name, text }) && {})}>${name}</button>`)}>
-    ${empty("Write a host of your own in Python, or a manifest in YAML. Commands find the file by its name, and a link holds it.")}
+  return html`<${Mistakes} /><${Card} id="files" title="Your files" tools=${Object.entries({ ...stored().files, ...model.live.files }).map(([name, text]) => html`
+      <button class="quiet" onClick=${() => change({ name, text })}>${name}</button>`)}>
+    ${empty("Write a host of your own in Python, or a manifest in YAML. Commands find the file by its name, and a link holds it. This browser keeps what you write.")}
     <label>Name <input id="file-name" value=${file.name} onInput=${edit("name")} /></label>
     <textarea id="file-text" aria-label="The file's text" rows="22" spellcheck=${false} value=${file.text} onInput=${edit("text")}></textarea>
     <div class="row"><button id="file-save" onClick=${use("")}>Save</button>${isCode ? html`

@@ -1,13 +1,14 @@
 """Makes the site's bundles, and a smaller standard library. It is executed after `bundles.py`, with the same globals.
 
 It starts the page once, and compiles the modules that this has imported. Those of the first picture go into the bundle
-`start`, and those of a lesson and of the README's commands into `usual`. `rare` has the source of all others.
+`start`, and those of the lessons and of the README's commands into `usual`. `rare` has the source of all others.
 """
 
 from __future__ import annotations
 
 import importlib
 import importlib.util
+import itertools
 import json
 import marshal
 import sys
@@ -22,6 +23,7 @@ _WARM_UP = (
     *("apply -f scenarios/manifests/daemonset-log-agent.yaml", "poweroff worker-1", "time step 3s", "status"),
     *("why deployment/web2", "poweron worker-1", "time back 1s", "time compare"),
 )
+_IN_A_LESSON = ("time step 4s", "time back 1s")
 _KEPT_ENCODINGS = ("__init__", "aliases", "ascii", "idna", "latin_1", "cp437", "utf_", "unicode_", "raw_")
 _HAVE_HELP = ("cluster/_entrances/cli/", "cluster/_library/spec/", "click/")
 """The docstrings of these are shown to users. All others are left out."""
@@ -35,6 +37,13 @@ def _ask(worker: Any, answers: dict[int, str], operation: str, **body: Any) -> N
     answer = json.loads(answers.pop(0))
     if "error" in answer or (operation == "type" and answer["result"]["status"]):
         raise RuntimeError(f"{operation} {body}: {answer}")
+
+
+def _play(worker: Any, answers: dict[int, str], packed: Mapping[str, Any]) -> None:
+    _ask(worker, answers, "lesson", id=packed["name"])
+    times = packed["lesson"]["times"]
+    for earlier, later in itertools.pairwise(times):
+        _ask(worker, answers, "type", text=f"time step {later - earlier + 0.001:f}s")
 
 
 def _code(source: bytes, name: str, folder: str) -> bytes:
@@ -81,8 +90,11 @@ def pack(bundles: dict[str, Any], source: str, out: str) -> None:
     worker = bundles["Worker"]("", lambda text: None, answers.__setitem__)
     _ask(worker, answers, "open")
     first = list(imported)
-    _ask(worker, answers, "lesson", id="lesson-daemonset")
     for line in _WARM_UP:
+        _ask(worker, answers, "type", text=line)
+    for path in (path for path in files if path.startswith("lessons/")):
+        _play(worker, answers, json.loads(files[path]))
+    for line in _IN_A_LESSON:
         _ask(worker, answers, "type", text=line)
     worker.watch(lambda verdict: None)
     second = imported[len(first) :]

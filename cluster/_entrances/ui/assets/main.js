@@ -5,6 +5,7 @@ import { Cluster } from "./cluster.js";
 import { TimeControls } from "./cluster_time.js";
 import { Dialog } from "./dialog.js";
 import { Chooser, Federation } from "./federation.js";
+import { Lesson, hasLesson } from "./lesson.js";
 import { Logs } from "./logs.js";
 import { act, all, begin, hasApi, mayChange, mayStrike, model, now, onlyAdded, shown, shownRun, showsFederation, travel, update, whole } from "./model.js";
 import { Overview } from "./overview.js";
@@ -116,13 +117,15 @@ function Page() {
   const { lost, spoken } = model;
   const view = currentView();
   const ofAMoment = OF_A_MOMENT.includes(view);
-  if (view === "projector" && !lost) return html`<${Projector} question=${Static && Static.lessonStop()} /><${Dialog} />`;
+  if (Static && Static.asksConsent()) return html`<${Header} /><main class="stack"><${Static.Consent} /></main>`;
+  if (view === "projector" && !lost && (!Static || shown().headline || hasLesson())) return html`<${Projector} /><${Dialog} />`;
   return html`<${Header} />
     <main class="stack">
-      ${Static && ofAMoment && !lost && html`<${Static.Top} />`}
-      ${((ofAMoment && (!Static || (shown().headline && !model.live.lesson))) || lost) && html`<${Futures} /><${Headline} />`}
+      ${Static && (ofAMoment || view === "projector") && !lost && html`<${Static.Top} />`}
+      ${ofAMoment && !lost && hasLesson() && html`<div class="card"><${Lesson} /></div>`}
+      ${((ofAMoment && (!Static || shown().headline) && (!hasLesson() || model.past)) || lost) && html`<${Futures} /><${Headline} />`}
       ${!lost && (ofAMoment || view === "logs") && html`<${Chooser} />`}
-      ${!lost && (!ofAMoment || shown().headline) && html`<${VIEWS[view][1]} />`}
+      ${!lost && view !== "projector" && (!ofAMoment || shown().headline) && html`<${VIEWS[view][1]} />`}
       ${Static && !lost && ofAMoment && !shown().headline && model.live.transcript && html`<${Static.Prompt} />`}
       <p class="spoken" role="status">${spoken}</p>
     </main>

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import accumulate
 from typing import Any, NamedTuple
 
 from cluster._base.printable import printable
@@ -28,11 +29,16 @@ _INDENT = " " * 15
 
 
 class Walkthrough(NamedTuple):
-    """Holds the lines of each numbered step. `opening` and `closing` have the states around them."""
+    """Holds the lines of each numbered step. `opening` and `closing` have the states around them.
+
+    `ends` has the time at which each step is over, and all before it. `faults` counts the last lines of each step
+    that tell of a fault."""
 
     opening: list[str]
     steps: list[list[str]]
     closing: list[str]
+    ends: list[float]
+    faults: list[int]
 
     def lines(self) -> list[str]:
         if not self.steps:
@@ -49,7 +55,7 @@ def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
     steps = Steps(run)
     listed = select(run, verdict, steps)
     if not listed:
-        return Walkthrough([], [], [])
+        return Walkthrough([], [], [], [], [])
     shown = listed[-_MOST_STEPS:]
     others = sum(step.time <= shown[-1].time for step in steps.all) - len(shown)
     closing = [f"This leaves out {counted(others, 'further step')} of the hosts until then."] if others else []
@@ -59,7 +65,13 @@ def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
         closing += _states("When the rule is broken", states_at(run, rules[0]))
     wording = _Wording(run, shown)
     lines = [list(map(printable, wording.lines_of(step))) for step in shown]
-    return Walkthrough(_states("Before the first step", shown[0].before), lines, closing)
+    ends = list(accumulate(map(_end_of, shown), max))
+    opening = _states("Before the first step", shown[0].before)
+    return Walkthrough(opening, lines, closing, ends, [len(step.faults) for step in shown])
+
+
+def _end_of(step: Step) -> float:
+    return max([step.last_time, *(fault.since for fault in step.faults)])
 
 
 def _states(when: str, states: Mapping[str, State]) -> list[str]:

@@ -186,6 +186,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "word": _word,
     "words": _words,
     "text": lambda _: _SCALAR,
+    "texts": lambda _: {"type": "array", "items": _SCALAR},
     "condition": _ref("condition"),
     "conditions": lambda _: _many({"$ref": "#/definitions/condition"}),
     "object": lambda _: _many({"$ref": "#/definitions/apiObject"}),

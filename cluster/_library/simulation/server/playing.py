@@ -41,8 +41,9 @@ class Play:
         self._steering, self._on_say, self._world = steering, on_say, steering.world
         self._has_waited = False
         environment = RunEnvironment(steering=self)
-        self.runner = Runner(self._world, self.scenario, self._world.seed, environment)
-        self.runner.listen(lambda text: self._say({"text": text}))
+        self.runner = Runner(self._world, self.scenario, self._world.seed, environment, self._end_stride)
+        self._title, self._times = request["title"], request["times"]
+        self.runner.listen(self._say)
         for time, fields in request["sentences"]:
             self._world.loop.call_at(time, self._say, fields, context=Context())
 
@@ -66,10 +67,20 @@ class Play:
             self.left_at = self._world.time()
             self._steering.chooser.forget_listed()
 
+    def _end_stride(self, time: float, line: str) -> None:
+        """A page has to learn of a fault in its instant. Else its clients would act by the speed of the computer."""
+        self._world.loop.horizon = self._world.time()
+
     def _say(self, fields: Mapping[str, Any]) -> None:
         if self.left_at is None:
-            self.said.append((self._world.time(), fields))
+            self.said.append((self._world.time(), {**fields, **self._outlook()}))
             self._on_say()
+
+    def _outlook(self) -> dict[str, Any]:
+        """Returns what the page shows beside the next sentence, and the seconds from it to the one that follows."""
+        count, times = len(self.said) + 1, self._times
+        gap = times[count] - times[count - 1] if count < len(times) else None
+        return {"title": self._title, "count": max(count, len(times)), "gap": gap}
 
     # ── as the steering of the run's environment ─────────────────────────────────────────────────────────────
 

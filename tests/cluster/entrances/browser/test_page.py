@@ -8,6 +8,7 @@ import pytest
 from cluster._entrances.browser.moments import COMMAND, Input, Moment, link_of, read_link
 from cluster._library.simulation.server.control_server import ControlServer
 from tests.cluster.entrances.browser import stories
+from tests.cluster.entrances.browser.presenter import give_lessons, stops_of
 from tests.cluster.entrances.browser.tab import opened
 from tests.proc.transcripts import missing_lines, steps_of
 
@@ -136,39 +137,10 @@ def test_a_link_can_name_no_other_code_and_no_other_command(tab, tmp_path):
     assert {path.name for path in tmp_path.iterdir()} == {".capstan", "other.py", "scenarios"}
 
 
-def stops_of(tab, name):
-    """Yields the state at each stop of a lesson."""
-    tab.ask("lesson", id=name)
-    for count in (1, 2, 3):
-        tab.ask("time", id="run", text="max")
-        tab.until(lambda count=count: len((tab.state.get("lesson") or {}).get("said", ())) == count)
-        at = tab.state["lesson"]["said"][-1][0]
-        tab.until(lambda at=at: tab.state["time"] == {"now": at, "stopped": True, "speed": "max", "other": False})
-        yield tab.state
-
-
-def having(state, prefix):
-    return [value for key, value in state.items() if key.startswith(prefix) and value]
-
-
-def test_the_lesson_on_a_partition_says_what_is_so(tab):
-    stops = stops_of(tab, "lesson-partition")
-    timers = sorted(having(next(stops), "timer/"), key=lambda timer: timer["due"])
-    assert [timer["name"] for timer in timers] == ["quorum", "election", "election"]
-    old, new = (f"member/{timer['host']}" for timer in timers[:2])
-    state = next(stops)
-    assert (state[new]["role"], state[new]["term"], state[old]["term"]) == ("leader", 2, 1)
-    assert state[old]["role"] != "leader"
-    assert having(state, "fault/")  # the question is about the heal
-    assert "no fault to undo" in tab.attempt("time", id="back")["error"]
-    assert state[old]["last"] >= state[new]["terms"][-1][0]
-    state = next(stops)
-    assert state[old]["terms"] == state[new]["terms"]
-
-
-def test_a_link_repeats_a_lesson_on_a_computer_that_stalls(tab, monkeypatch):
-    stops = stops_of(tab, "lesson-partition")
-    next(stops), next(stops)
+def test_a_link_repeats_a_lesson_on_a_computer_that_stalls(tab, monkeypatch, tmp_path):
+    give_lessons(monkeypatch, tmp_path, "lesson-cap")
+    stops = stops_of(tab, "lesson-cap")
+    next(stops), next(stops), next(stops)
     link, real, stalls, rng = tab.ask("link")["link"], time.monotonic, [0.0], random.Random(0)
 
     def stalling():
@@ -181,8 +153,10 @@ def test_a_link_repeats_a_lesson_on_a_computer_that_stalls(tab, monkeypatch):
 
 
 def test_a_stall_just_before_the_timers_of_two_programs_keeps_their_order(tab, monkeypatch):
-    stops = stops_of(tab, "lesson-partition")
-    next(stops), next(stops)
+    tab.ask("clients", on=True)
+    tab.type("time until 'store has a leader'")
+    tab.type("cap --seconds 2")
+    tab.type("time stop")
     link, real, stalls, advance = tab.ask("link")["link"], time.monotonic, [], ControlServer._advance
 
     def stalling(server, goal):
@@ -204,22 +178,3 @@ def test_a_step_is_not_cut_short_by_the_next_command(tab):
     assert "still runs" in tab.type("time step 1s", status=2)
     tab.until(step.done)
     assert tab.time()["time"] == pytest.approx(since + 5)
-
-
-def placed(state):
-    return sorted((pod["node"], pod["word"]) for pod in having(state, "object/Pod/"))
-
-
-def test_the_lesson_on_a_lost_node_says_what_is_so(tab):
-    stops = stops_of(tab, "lesson-lost-node")
-    state = next(stops)
-    assert (state["object/Node//worker-1"]["status"], len(placed(state))) == ("Ready", 3)
-    assert [(timer["name"], timer["about"]) for timer in having(state, "timer/")] == [("node-grace", "worker-1")]
-    pods = placed(next(stops))
-    assert (len(pods), [word for node, word in pods if node == "worker-1"]) == (4, ["Terminating"])
-    assert placed(next(stops)) == [pod for pod in pods if pod[0] != "worker-1"]
-
-
-def test_the_lesson_on_a_daemonset_says_what_is_so(tab):
-    nodes = [[node[-1] for node, _ in placed(state)] for state in stops_of(tab, "lesson-daemonset")]
-    assert nodes == [[], ["0", "2"], ["0", "1", "2"]]

@@ -1,5 +1,6 @@
 """A simulated cluster that plays a scenario does what a run of it does, until its user leaves the path."""
 
+from dataclasses import asdict
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import files
 from cluster._library.simulation.choosing import read_choice
+from cluster._library.simulation.playing import Lesson
 from cluster._library.simulation.scenario import played_text
 from cluster._library.simulation.server.prospect import prospect
 from cluster._library.simulation.server.simulation import SERVER, Simulation
@@ -49,7 +51,7 @@ def playing():
 
 
 def request(text=TEXT, folder=RAFT, sentences=()):
-    return {"op": "play", "text": text, "place": "lesson.yaml", "folder": str(folder), "sentences": sentences}
+    return {"op": "play", **asdict(Lesson("A title", text, "lesson.yaml", str(folder), sentences, [1.0, 1.9]))}
 
 
 def run_until(simulation, time):

@@ -1,0 +1,218 @@
+"""Lessons on the page without a server. tests/scenarios/test_raft_lessons.py has the sentences of those on Raft."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._entrances.browser import lesson_packing
+from cluster._entrances.browser.moments import Moment, link_of, read_link
+from cluster._library.simulation import rehearsal
+from tests.cluster.entrances.browser.presenter import give_lessons, play_of, stops_of
+from tests.cluster.entrances.browser.tab import opened
+from tests.cluster.library.simulation.test_rehearsal import write_finding
+
+pytestmark = pytest.mark.slow
+RAFT = Path(__file__).parents[3] / "algorithms" / "raft"
+OWN = """
+capstan: 1
+name: election
+title: An election
+folder: code/raft
+cluster: {only: hosts, add: {server: {run: hosts.py:run, count: 3}}}
+timeline:
+- at: 1s
+  say: {text: Will it notice?, ask: [Yes, No], answer: Yes, show: [map]}
+- kill: server-0
+- {say: It has., after: 1s}
+checks: [{invariant: {run: ../rules.py:election_safety}}]
+"""
+EARLIER_LINKS = {
+    "partition": (
+        "eNp1j9FqxCAQRX-lzHMMMYnG-CtLWdw4WWQ3KmroQsi_dyxtoQ99u3dm7uHOAXsEfQHGYgqreyI08NhvmDwWzGQY-wjpganq4ctnREuig_cG"
+        "aiKDPs4GnI97IX05oLgNQXct5_MspBSiH1Q3KK6I7bwFDZTKwRPFm3r67Vk0qbjiaHM2PxjRDn8wk_ilLGHbjK9lCr4KDe5Y3mKwtavL11xC"
+        "jNRVl7TjSW3_B1p3x1wJKPplmvg4S25xHW9crkoKVIsVvRmlInLCJ5pcW9OHbUeTNaTNUJqfnxxnYvw"
+    ),
+    "lost-node": (
+        "eNp1kNFqxCAQRX-lzHMMmmzMJL-ylCLruMhuVNSwhZB_71ha-lQQvCN3DgcP2BOsVxAi5ej8k6ADZ0rlS4hXzA_KhfP4PRciy0HCO5e4W2A9"
+        "zg58SHvlfD2g-o1glb3Uy4R6VIiXhc9Fd_DwwcIKvFViYEowrfozi2csVYRoCc7uF6Ow13JBpeUoJ5xx-KPc4raZ0GQqfVZ-uFN9S9E2V18-"
+        "So0pseta804n2_4PtP5OpREmN7uZBm2smdESopSLknhzg7VuwonJmZ5kSrOWvepl-6qYN8Pb6vwCzDdgmQ"
+    ),
+    "daemonset": (
+        "eNp1kNFqxCAQRX-lzHMSdDUm8VeWpZg4WWQ3KmrYhZB_71javhUE78idw8ED9gj6Cm0bU1jdE6GB1eRCV9u-QnpgypTF95wRLQUGNypRN4M-"
+        "zgacj3uhfD2guA1Bs46pqR-V4OMoJzpSNfBw3oIG2srBE8WbWv2ZW2twCz5jgbP5xchODb2UXI294ExOwx9kCdtmfHUp-C70cMfyEYOtqi5_"
+        "5hJiJFVd0o4nyf7Ls-6OuQLYLC9mXi0KM4hpZMs0r-Iy8IXPZuBqJnDCJ5pcnVnHO1Y_KqTN0DY_vwBA5WBm"
+    ),
+}
+"""The release 140a2955 made them at the second stop of each lesson, after `get pods`."""
+
+
+@pytest.fixture
+def tab(tmp_path):
+    with opened(tmp_path / "tab") as found:
+        yield found
+
+
+@pytest.fixture
+def stops(tab, monkeypatch, tmp_path):
+    def begin(file, name=None):
+        give_lessons(monkeypatch, tmp_path, file)
+        return stops_of(tab, name or file)
+
+    return begin
+
+
+@pytest.fixture
+def own(tmp_path):
+    """A lesson whose hosts import a module beside them, and whose rules lie above its folder."""
+    code = tmp_path / "course" / "code"
+    (code / "raft").mkdir(parents=True)
+    (code / "raft" / "hosts.py").write_text("import helper\n" + (RAFT / "hosts.py").read_text())
+    (code / "raft" / "helper.py").write_text("import math\n")
+    (code / "raft" / "solution.py").write_text("")
+    shutil.copy(RAFT / "rules.py", code)
+    (file := code.parent / "election.yaml").write_text(OWN)
+    return file
+
+
+def having(state, prefix):
+    return [value for key, value in state.items() if key.startswith(prefix) and value]
+
+
+def placed(state):
+    return sorted((pod["node"], pod["word"]) for pod in having(state, "object/Pod/"))
+
+
+def test_the_lesson_on_a_lost_node_says_what_is_so(stops):
+    states = stops("lesson-lost-node")
+    assert placed(next(states)) == [(f"worker-{number}", "Running") for number in range(3)]
+    state = next(states)
+    assert (state["object/Node//worker-1"]["status"], state["host/kubelet-1"]["state"]) == ("Ready", "down")
+    assert [(timer["name"], timer["about"]) for timer in having(state, "timer/")] == [("node-grace", "worker-1")]
+    pods = placed(next(states))
+    assert (len(pods), [word for node, word in pods if node == "worker-1"]) == (4, ["Terminating"])
+    assert placed(next(states)) == [pod for pod in pods if pod[0] != "worker-1"]
+
+
+def test_the_lesson_on_a_daemonset_says_what_is_so(stops):
+    found = [
+        (state["object/Node//worker-1"]["status"], [node[-1] for node, _ in placed(state)])
+        for state in stops("lesson-daemonset")
+    ]
+    assert found == [("NotReady", []), ("NotReady", ["0", "2"]), ("Ready", ["0", "1", "2"])]
+
+
+def outcomes(side):
+    return [side["answers"][row]["outcome"] for row in ("writes", "reads", "serializable reads")]
+
+
+def until_the_cut(states):
+    """Returns the side of store-2, and the other one."""
+    assert not next(states)["clients"]
+    (whole,) = next(states)["sides"]
+    assert outcomes(whole) == ["answered"] * 3
+    assert whole["answers"]["reads"]["value"] == whole["answers"]["writes"]["value"]
+    alone, others = next(states)["sides"]
+    assert alone["members"] == ["store-2"]
+    return alone, others
+
+
+def test_the_lesson_on_a_cut_in_raft_says_what_is_so(stops):
+    alone, others = until_the_cut(states := stops("lesson-cap"))
+    assert (outcomes(alone), outcomes(others)) == (["no answer", "refused", "stale"], ["answered"] * 3)
+    assert next(states)["healed"]["agreed"]["lost"] == []
+
+
+def test_the_lesson_on_the_same_cut_in_an_eventual_store_says_what_is_so(stops):
+    alone, others = until_the_cut(states := stops("lesson-cap-eventual"))
+    assert (outcomes(alone), outcomes(others)) == (["answered", "stale", "stale"], ["answered"] * 3)
+    agreed = next(states)["healed"]["agreed"]
+    assert agreed["survivor"] == others["answers"]["writes"]["value"]
+    assert agreed["lost"][-1] == alone["answers"]["writes"]["value"]
+
+
+def test_a_packed_lesson_needs_no_consent_and_its_link_repeats_the_students_choices(tab, stops, own):
+    packed = lesson_packing.pack(rehearsal.load(own), "election", "own")
+    assert sorted(packed.files) == ["raft/helper.py", "raft/hosts.py", "rules.py"]
+    assert str(own.parent) not in packed.to_json()
+    states = stops(own, "election")
+    shutil.rmtree(own.parent)
+    assert next(states)["host/server-0"]["state"] == "running"  # the question comes before its answer
+    (question,) = play_of(tab)["said"]
+    assert (question["ask"], question["answer"], question["count"]) == (["Yes", "No"], "Yes", 2)
+    tab.ask("choose", text="kill: server-2")
+    tab.type("time step 2s")
+    link = tab.ask("link")["link"]
+    assert tab.ask("open", text=link) == {"lesson": "election", "files": {}}
+    assert tab.time()["digest"] == read_link(link).digest
+    tab.until(lambda: tab.state["steering"]["now"] == read_link(link).time)
+    assert (len(play_of(tab)["said"]), play_of(tab)["leftAt"]) == (1, question["time"])
+
+
+@pytest.mark.parametrize("leave", ["time choose kill: store-1", "isolate store-1"])
+def test_going_back_to_a_stop_returns_to_the_path(tab, stops, leave):
+    states = stops("lesson-figure-8")
+    next(states), next(states)
+    stop, digest = play_of(tab)["said"][-1]["time"], tab.time()["digest"]
+    tab.type(leave)
+    tab.until(lambda: play_of(tab)["leftAt"] is not None)
+    tab.ask("time", id="back", text=str(stop))
+    tab.until(lambda: play_of(tab).get("leftAt", 0) is None and tab.state["steering"]["now"] == stop)
+    assert (len(play_of(tab)["said"]), tab.time()["digest"]) == (2, digest)
+
+
+def test_a_finding_opens_at_its_first_step_and_ends_with_its_verdict(tab, stops, tmp_path):
+    *_, last = stops(write_finding(tmp_path), "minimal")
+    *steps, verdict = play_of(tab)["said"]
+    assert (verdict["outcome"], verdict["time"], last["steering"]["play"]["hasHalted"]) == (
+        "violated",
+        steps[-1]["time"],
+        True,
+    )
+
+
+@pytest.mark.parametrize("name", EARLIER_LINKS)
+def test_a_link_into_a_lesson_of_the_last_release_opens(tab, monkeypatch, tmp_path, name):
+    earlier = Path(lesson_packing.__file__).parent / "earlier_lessons" / f"earlier-lesson-{name}.yaml"
+    give_lessons(monkeypatch, tmp_path, earlier if earlier.exists() else f"lesson-{name}")
+    tab.ask("open", text=EARLIER_LINKS[name])
+    tab.until(lambda: "another release" in tab.state.get("warning", "") and "$ get pods" in tab.state["transcript"])
+    assert tab.time()["time"] == read_link(EARLIER_LINKS[name]).time
+    tab.until(lambda: having(tab.state, "fault/"))
+    for _ in range(3):  # the lesson goes on, and each step ends at a sentence
+        tab.type("time step 3s")
+    tab.until(lambda: len(play_of(tab)["said"]) == play_of(tab)["said"][-1]["count"])
+
+
+def test_a_link_to_a_lesson_that_the_site_lacks_is_refused(tab, monkeypatch, tmp_path):
+    give_lessons(monkeypatch, tmp_path, "lesson-split-vote")
+    error = tab.attempt("open", text=link_of(Moment(lesson="../other")))["error"]
+    assert "this site has no lesson '../other'; one of lesson-split-vote" in error
+
+
+@pytest.mark.parametrize(
+    ("helper", "words"),
+    [
+        ("def later():\n    import numpy", "helper.py:2: a browser does not have numpy"),
+        ("open(__file__.replace('helper.py', 'data.txt')).close()", "only its Python files are"),
+        ("#" * 300_000, "a lesson may have 300,000 bytes"),
+    ],
+    ids=["a library", "a file of data", "too long"],
+)
+def test_what_cannot_be_packed_is_refused(own, helper, words):
+    (own.parent / "code/raft/helper.py").write_text(helper)
+    (own.parent / "code/raft/data.txt").touch()
+    with pytest.raises(UsageError, match=words):
+        lesson_packing.pack_all([str(own)])
+
+
+def test_the_lecturers_lessons_come_first_and_each_has_a_name_of_its_own(own):
+    packed = [(each.name, each.origin) for each in lesson_packing.pack_all([str(own), "lesson-cap", str(own)])]
+    assert packed[:3] == [("election", "own"), ("lesson-cap", "own"), ("election-2", "own")]
+    assert packed[3] == ("lesson-cap-eventual", "shipped")
+
+
+def test_files_that_the_browser_has_kept_are_there_and_do_not_run(tab):
+    assert tab.ask("open", entry={"node.py": "raise SystemExit"}) == {}
+    tab.until(lambda: tab.state.get("files") == {"node.py": "raise SystemExit"})
