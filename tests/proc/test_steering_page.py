@@ -163,6 +163,14 @@ def test_a_cut_is_a_fault_a_read_is_stale_and_each_click_is_undone_without_a_bla
         tab.press("#faults button")
         tab.until("!document.querySelector('#faults')")
 
+        lecturer.click("#cut-leader")
+        tab.sees("#notice", f"time choose isolate: {leader}")
+        tab.press("#clients")
+        tab.sees("#clients", "Stop clients")
+        lecturer.key("u")
+        tab.until("!document.querySelector('#faults') && document.querySelector('.map-tray')")
+        tab.sees("#clients", "Stop clients")
+
 
 def test_messages_of_own_hosts_wait_on_the_map_stay_text_and_are_stepped_both_ways(tab, tmp_path):
     (tmp_path / "echo.py").write_text(ECHO)

@@ -33,7 +33,7 @@ from cluster._library.simulation.server.in_process import SEATS
 from cluster._world.in_process import IN_PROCESS
 from cluster._world.proc.supervisor.control_protocol import Message
 
-_READING = ("moment", "why", "manifest", "log")
+_READING = ("moment", "follow", "why", "manifest", "log")
 _TRANSCRIPT = 40_000
 """Letters of the prompt's output that are kept."""
 _PROGRESS = 0.2

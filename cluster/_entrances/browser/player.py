@@ -160,6 +160,7 @@ class Player:
         self.pace.stop()
         self.server.release()
         self.repeats_until = None
+        self.operations.live(NAME).look()
 
     async def _boot(self) -> None:
         try:

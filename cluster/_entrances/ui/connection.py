@@ -387,7 +387,9 @@ class Connection:
         self._draw(float(facts["now"]))
 
     def _worded(self, prospect: Mapping[str, Any]) -> dict[str, Any]:
-        return steering.shown(prospect, Choosing(self.session, self._secrets), is_slow=self._is_slow)
+        spec = self.context.spec
+        found = steering.shown(prospect, Choosing(self.session, self._secrets), is_slow=self._is_slow)
+        return found | {"membersTick": spec.engine == "raft" and not spec.store_options.get("paper")}
 
     def _draw(self, now: float) -> None:
         self._take_records(now)

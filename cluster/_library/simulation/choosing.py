@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any
 
 from cluster._base.errors import UsageError
@@ -116,13 +116,12 @@ class Choosing:
         return secrets_in_folder(self._session.folder) if self._known is None else self._known
 
     def _message(self, row: Mapping[str, Any]) -> dict[str, Any]:
-        packed, is_own = row["body"], row["isOwn"]
+        packed, kept = row["body"], {name: value for name, value in row.items() if name != "isOwn"}
         if packed is None:
-            body = f"<{row['size']} bytes>"
-        else:
-            body = own_body_text(packed, self._secrets) if is_own else body_text(row["kind"], packed, self._secrets)
-        kept = {name: value for name, value in row.items() if name != "isOwn"}
-        return kept | {"body": str(body), "brief": _brief(body, frozenset() if is_own else _BOOKKEEPING)}
+            return kept | dict.fromkeys(("body", "brief"), f"<{row['size']} bytes>")
+        if self._secrets:
+            return kept | _worded(row["kind"], packed, row["isOwn"], self._secrets)
+        return {**kept, **_worded_without_secrets(row["kind"], packed, row["isOwn"])}
 
     def _request(self, row: Mapping[str, Any]) -> dict[str, Any]:
         request = _request_of(row)
@@ -133,6 +132,17 @@ class Choosing:
         if "messages" in row:
             shown |= {"messages": list(map(self._message, row["messages"])), "hasMore": row["hasMore"]}
         return shown
+
+
+def _worded(kind: str, packed: bytes, is_own: bool, known: Secrets) -> dict[str, str]:
+    body = own_body_text(packed, known) if is_own else body_text(kind, packed, known)
+    return {"body": str(body), "brief": _brief(body, frozenset() if is_own else _BOOKKEEPING)}
+
+
+@lru_cache(maxsize=256)
+def _worded_without_secrets(kind: str, packed: bytes, is_own: bool) -> Mapping[str, str]:
+    """A page shows the same messages ten times a second."""
+    return _worded(kind, packed, is_own, Secrets())
 
 
 def _request_of(row: Mapping[str, Any]) -> Request:

@@ -15,6 +15,13 @@ export const underWay = () => [...(steering()?.messages ?? [])].sort((one, other
 /** Returns the number of the read or write that the user follows, if the cluster still has it. */
 export const followedRequest = () => steering()?.requests.find(({ number }) => number === model.request)?.number;
 
+export const isFollowed = ({ requests }) => requests.includes(followedRequest());
+const isAdded = (host) => Boolean(shown()[`host/${host}`]?.added);
+
+/** In a whole cluster, all other messages are folded until the user asks for them. */
+export const comesFirst = (message) =>
+  !hasApi() || message.kind.startsWith("raft.") || isAdded(message.from) || isAdded(message.to) || isFollowed(message);
+
 export const shortKind = (kind) => kind.replace(/^raft\./, "");
 
 let queue = Promise.resolve();
@@ -57,8 +64,10 @@ export function step(direction, by) {
   return inTurn(() => {
     const messages = underWay();
     const waits = steering()?.holdsAll && messages.length > 0 && messages.every(({ held }) => held);
-    if (direction === "step" && by === "message" && waits) return askToChoose(`deliver: ${messages[0].name}`);
-    return ask("time", { id: direction, text: by });
+    if (direction === "step" && by === "message" && waits)
+      return askToChoose(`deliver: ${(messages.find(comesFirst) ?? messages[0]).name}`);
+    update({ isStepping: true });
+    return ask("time", { id: direction, text: by }).finally(() => update({ isStepping: false }));
   });
 }
 

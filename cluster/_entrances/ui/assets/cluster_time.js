@@ -33,7 +33,7 @@ export function TimeControls() {
   const speeds = SPEEDS.includes(time.speed) ? SPEEDS : [time.speed, ...SPEEDS];
   const moment = model.past && `${Math.max(0, Math.min(model.past.time, time.now) - 0.0005).toFixed(3)}s`;
   return html`<div class="time-controls" role="group" aria-label="The cluster's time">
-    <b id="time-now" class="nowrap">${time.now.toFixed(3)} s</b>
+    <b id="time-now" class="nowrap" aria-busy=${model.isStepping}>${time.now.toFixed(3)} s</b>
     ${time.stopped ? button("run", "Run", () => control("run")) : button("stop", "Stop", () => control("stop"))}
     <label>Speed <select id="time-speed" disabled=${disabled} value=${time.speed} onChange=${(event) => control("run", event.target.value)}>
       ${speeds.map((speed) => html`<option value=${speed}>${speed === "max" ? "as fast as it goes" : `${speed} ×`}</option>`)}</select></label>

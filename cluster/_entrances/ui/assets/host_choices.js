@@ -21,10 +21,15 @@ const Choice = ({ does, host, text, title, disabled, children }) => html`
   <button type="button" data-does=${does} data-host=${host} title=${title} disabled=${disabled || !mayChoose()}
     onClick=${() => makeChoice(text ?? `${does}: ${host}`)}>${children}</button>`;
 
-function Timeout({ host, isShort }) {
+function Timeout({ host, isShort = false }) {
   const { timeout } = steering().hosts[host];
-  return html`<${Choice} does="timeout" host=${host} disabled=${timeout === null} title="The next timer of ${host} ends now">
-    Timeout${timeout !== null && steering().isSlow && !isShort && html` <span class="left">${seconds(timeout)}</span>`}<//>`;
+  const ticks = steering().membersTick && shown()[`member/${host}`] && !shown().labs?.[host];
+  const title = ticks
+    ? "This store counts its timeouts in ticks. With --store-option paper=true, one click ends a whole timeout."
+    : `The next timer of ${host} ends now`;
+  const showsTime = timeout !== null && steering().isSlow && !isShort;
+  return html`<${Choice} does="timeout" host=${host} disabled=${timeout === null} title=${title}>
+    ${ticks ? "Tick" : "Timeout"}${showsTime && html` <span class="left">${seconds(timeout)}</span>`}<//>`;
 }
 
 const Power = ({ host }) =>

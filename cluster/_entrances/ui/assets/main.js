@@ -1,13 +1,14 @@
 // The frame of the page: views, the headline, "Heal all", the last click's command, and the slider.
 
 import { render } from "./preact.min.js";
+import { cutOff, cutsByChoice, heal, steering } from "./choices.js";
 import { Cluster } from "./cluster.js";
 import { TimeControls } from "./cluster_time.js";
 import { Dialog } from "./dialog.js";
 import { Chooser, Federation } from "./federation.js";
 import { Lesson, hasLesson } from "./lesson.js";
 import { Logs } from "./logs.js";
-import { act, all, begin, hasApi, mayChange, mayStrike, model, now, onlyAdded, shown, shownRun, showsFederation, travel, update, whole } from "./model.js";
+import { all, begin, hasApi, mayChange, mayStrike, model, now, onlyAdded, shown, shownRun, showsFederation, travel, update, whole } from "./model.js";
 import { Overview } from "./overview.js";
 import { Command, Lasting, Strike, clock, html, name, sign } from "./parts.js";
 import { Projector } from "./projector.js";
@@ -45,16 +46,18 @@ function Header() {
         ${title}${view === "draft" && clicks > 0 && html` <span class="tag">${clicks}</span>`}</button>`)}</nav>
     ${Static && html`<${Static.Share} />`}
     ${page?.readOnly ? html`<span class="tag">read-only</span>` : html`
-      <button id="heal-all" class=${faults ? "heal" : ""} disabled=${!mayChange()} onClick=${() => act("heal")}>Heal all${faults ? ` (${faults})` : ""}</button>`}
+      <button id="heal-all" class=${faults ? "heal" : ""} disabled=${!mayChange()} onClick=${() => heal()}>Heal all${faults ? ` (${faults})` : ""}</button>`}
   </header>`;
 }
 
 function whenFaultsEnd(faults) {
   const own = faults.filter((fault) => fault.origin === "this page").length;
-  const others = faults.length - own;
-  const which = !own ? (others === 1 ? "This fault is" : "These faults are") : others === 1 ? "One fault is" : `${others} faults are`;
+  const chosen = faults.filter((fault) => fault.origin === "a choice").length;
+  const others = faults.length - own - chosen;
+  const which = !own && !chosen ? (others === 1 ? "This fault is" : "These faults are") : others === 1 ? "One fault is" : `${others} faults are`;
   return [
     own > 0 && `Your faults heal when their time is up, or ${model.live.page.grace} s after you close this page.`,
+    chosen > 0 && "A choice lasts until you heal or undo it.",
     others > 0 && `${which} not from this page: closing it does not heal ${others === 1 ? "that" : "those"}, but Heal all does.`,
   ].filter(Boolean).join(" ");
 }
@@ -69,8 +72,9 @@ function advice() {
   const host = onlyAdded() && all("host/").length > 1 && all("host/")[0][0];
   const [id, fault, label] = first ? ["cut-member", { partition: ["cluster:hub", `cluster:${first}`] }, `Cut ${first} from the hub`]
     : host ? ["cut-host", { isolate: host }, `Cut ${host} off`] : ["cut-leader", { isolate: leader }, "Cut the leader off"];
-  const cut = (first || host || leader) && !faults.length && mayStrike() && html`
-    <${Lasting} /><${Strike} id=${id} class=${clicks ? "" : "primary"} fault=${fault}>${label}<//>`;
+  const cut = (first || host || leader) && !faults.length && mayStrike() && (cutsByChoice()
+    ? html`<button id=${id} class="primary" onClick=${() => cutOff(host || headline.leader)}>${label}</button>`
+    : html`<${Lasting} /><${Strike} id=${id} class=${clicks ? "" : "primary"} fault=${fault}>${label}<//>`);
   if (model.awaited) return ["The other future is being simulated…"];
   if (model.past?.run && mayStrike()) {
     return ["Strike at any moment, and the run goes on differently from there.", faults.length ? html`<${Strike} entry=${{ heal: null }}>Heal at this moment<//>` : cut];
@@ -81,7 +85,8 @@ function advice() {
   if (headline && cluster.gym) return [silence || "In the gym this page shows symptoms, and not their cause. Check also finds those that it cannot see."];
   if (!headline || !mayChange()) return [silence];
   const keep = clicks && html`<button id="keep" class="primary" onClick=${() => update({ view: "draft" })}>Keep as a scenario</button>`;
-  const text = (!Static && whenFaultsEnd(faults)) || (cluster.simulated ? "This cluster is simulated. Break something, stop its time, or go back."
+  const holding = steering()?.holdsAll && "All messages wait until you deliver them.";
+  const text = holding || (!Static && whenFaultsEnd(faults)) || (cluster.simulated ? "This cluster is simulated. Break something, stop its time, or go back."
     : "These are real processes. Break something, and see what they do.");
   return [silence || text, html`${cut}${keep}`];
 }

@@ -11,6 +11,7 @@ export const model = {
   followed: null, // the chain of causes that the user steps through (why.js)
   request: 0, // the number of the read or write that the user follows (chosen_requests.js)
   showsAllMessages: false,
+  isStepping: false,
   lasting: "30s",
   notice: null,
   lost: "",

@@ -61,7 +61,7 @@ export function Projector() {
     <div class="stage">${lessonShows("map") && html`<${LiveMap} fills showsMessages=${lessonShows("messages")} tray=${lessonShows("controls") ? hostTrays() : null} />`}</div>
     <aside>${lessonShows("workers") && html`<${Census} />`}${lessonShows("logs") && html`<${StateTables} hosts=${hosts} />`}
       ${hasApi() && sides}${lessonShows("messages") && html`<${UnderWay} />`}${lessonShows("requests") && html`<${ChosenRequests} />`}${!hasApi() && sides}</aside>
-    <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap">${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
+    <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap" aria-busy=${model.isStepping}>${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
       ${keys().map(([key, name, does, press]) => html`<button key=${key} onClick=${press}><kbd>${name}</kbd> ${does}</button>`)}</div>
   </main>`;
 }

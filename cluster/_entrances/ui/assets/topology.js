@@ -1,6 +1,7 @@
 // Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
 
 import { Component } from "./preact.min.js";
+import { steering } from "./choices.js";
 import { all, byName, cardName, hasApi, model, now, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
 import { hasTables, shownHosts } from "./states.js";
@@ -161,7 +162,8 @@ export class LiveMap extends Component {
   dots(links) {
     const waiting = this.props.showsMessages ? waitingDots() : [];
     if (!shown().flights && !waiting.length) return this.traffic(links);
-    const isWaiting = ({ from, to, arrived, lost }) => arrived === undefined && !lost && waiting.some((dot) => dot.from === from && dot.to === to);
+    const holdsAll = this.props.showsMessages && steering()?.holdsAll;
+    const isWaiting = ({ from, to, arrived, lost }) => arrived === undefined && !lost && (holdsAll || waiting.some((dot) => dot.from === from && dot.to === to));
     const flights = shown().flights ? this.flights().filter((flight) => !isWaiting(flight)) : [];
     const colour = ({ kind, lost }) => this.map.colour(lost ? "fail" : /vote/.test(kind) ? "candidate" : "accent");
     return [...waiting, ...flights].map((dot) => ({ ...dot, colour: colour(dot) }));

@@ -1,8 +1,8 @@
 // The messages under way, each with what can be done to it: as a list, and as buttons on the map.
 
 import { Component } from "./preact.min.js";
-import { followedRequest, makeChoice, mayChoose, shortKind, steering, underWay } from "./choices.js";
-import { hasApi, model, shown, update } from "./model.js";
+import { comesFirst, isFollowed, makeChoice, mayChoose, shortKind, steering, underWay } from "./choices.js";
+import { model, shown, update } from "./model.js";
 import { Text, empty, html } from "./parts.js";
 
 /** @type {[action: string, label: string, title: string][]} */
@@ -12,13 +12,6 @@ const FATES = [
   ["duplicate", "Repeat", "A copy of it waits until you deliver that"],
   ["loss", "Drop", "It is lost"],
 ];
-
-const isFollowed = ({ requests }) => requests.includes(followedRequest());
-const isAdded = (host) => Boolean(shown()[`host/${host}`]?.added);
-
-/** In a whole cluster, all other messages are folded until the user asks for them. */
-const comesFirst = (message) =>
-  !hasApi() || message.kind.startsWith("raft.") || isAdded(message.from) || isAdded(message.to) || isFollowed(message);
 
 /** The newest come first, since a reply is what a user looks for next. */
 function listedMessages() {

@@ -271,3 +271,22 @@ def test_seeded_clicks_give_the_same_states_from_their_link_and_from_their_saved
         tab.ask("open", text=tab.ask("link")["link"], on=True)
         assert (states(tab), tab.time()["digest"], tab._page._warning) == (clicked, time["digest"], "")
     assert len({str(each) for each in outcomes}) > 15
+
+
+@pytest.mark.slow
+def test_the_page_heals_all_with_one_click_that_is_undone_and_that_a_link_repeats(tab):
+    leader, one, _ = with_leader(tab)
+    choose(tab, f"kill: {leader}", f"isolate: {one}")
+    tab.until(lambda: sum(key.startswith("fault/") and bool(value) for key, value in tab.state.items()) == 2)
+    assert tab.state["headline"]["text"].startswith(f"{one} is cut off.")
+    tab.ask("heal")
+    assert prospect(tab)["inForce"] == []
+    tab.ask("time", id="back")
+    assert len(prospect(tab)["inForce"]) == 3
+    tab.ask("heal", id="choice:c3")
+    assert [each["end"] for each in prospect(tab)["inForce"]] == ["heal: messages", f"start: {leader}"]
+    tab.ask("heal")
+    tab.ask("time", id="step", text="1s")
+    clicked, digest = states(tab), tab.time()["digest"]
+    tab.ask("open", text=tab.ask("link")["link"])
+    assert (states(tab), tab.time()["digest"], tab._page._warning) == (clicked, digest, "")
