@@ -8,6 +8,8 @@ from collections.abc import Awaitable, Callable
 from cluster._entrances.ui.history import State, difference, encode
 
 FRAME = 1 / 30
+_AFTER_NOTHING = 0.005
+"""The pause after a look that has found no change. A click's effect often follows such a look."""
 
 
 async def send_changes(
@@ -21,5 +23,5 @@ async def send_changes(
         if news := difference(sent, present):
             await send((b"{%s}" % b",".join(b"%s:%s" % (encode(key), value) for key, value in news.items())).decode())
         sent = present
-        await asyncio.sleep(FRAME)
+        await asyncio.sleep(FRAME if news else _AFTER_NOTHING)
         await changed.wait()

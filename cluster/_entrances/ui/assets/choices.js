@@ -54,7 +54,7 @@ const askToChoose = (text) => ask("choose", { text, on: true });
 
 /** @param {string | (() => string)} choice  A function is called when the click has its turn. */
 export function makeChoice(choice) {
-  update({ chosen: null });
+  if (model.chosen) update({ chosen: null });
   return inTurn(() => askToChoose(typeof choice === "string" ? choice : choice()));
 }
 
