@@ -76,6 +76,9 @@ function speedAfter({ gap, lines }) {
   return String(SPEEDS.find((speed) => (gap ?? 0) / speed <= most) ?? "max");
 }
 
+// If this fails, so does the step that follows, which says why.
+const startClients = () => ask("clients", { on: true }).catch(() => {});
+
 async function next() {
   const stops = read();
   const stop = stops.at(-1);
@@ -84,8 +87,7 @@ async function next() {
   if (stops.length < said.length) return readUpTo(stops.length, said);
   if (stops.length === stop.count) return ofSite.following()?.begin();
   if (!model.live.time.stopped) return control("run", "max");
-  const lacksClients = statedParts()?.includes("sides") && !model.live.clients;
-  if (lacksClients) await ask("clients", { on: true }).catch(() => {}); // `run` fails alike, and says why
+  if (statedParts()?.includes("sides") && !model.live.clients) await startClients();
   await control("run", speedAfter(stop));
 }
 
@@ -111,15 +113,37 @@ async function back() {
   readUpTo(index, stops);
   if (isThere && time === stop.time) return;
   own.held = { said: stops.slice(0, index + 1), leftAt: null, problem: "" };
-  if (await control("back", String(time))) await arrival(time);
+  await returnTo(own.held.said);
   own.held = null;
   update();
 }
 
-/** The answer to going back comes before the state that belongs to it. */
-async function arrival(/** @type {number} */ time) {
-  const hasArrived = () => model.live.steering?.now === time && model.live.steering.play?.leftAt === null;
+/**
+ * Takes the cluster back to the last of these stops. What its clients have got is known only to a page that has
+ * watched them. The static page does so when it repeats its inputs. The live page has to play that part again.
+ * @param {Stop[]} stops
+ */
+async function returnTo(stops) {
+  const withClients = model.live.page.static ? -1 : stops.findIndex((stop) => stop.show?.includes("sides"));
+  const [first, ...later] = stops.slice(withClients);
+  if (!(await control("back", String(first.time)))) return;
+  await arrival(({ now }) => now === first.time);
+  if (later.length > 0) await startClients();
+  for (let count = stops.length - later.length; count < stops.length; count = model.live.steering.play.said.length) {
+    if (!(await control("run", "max"))) return;
+    if (!(await arrival(({ play }) => play.said.length > count))) return;
+  }
+}
+
+/**
+ * The answer to a request comes before the state that belongs to it. Returns whether that has come.
+ * @param {(steering: {now: number, play: Play}) => boolean} holds
+ */
+async function arrival(holds) {
+  const hasArrived = ({ steering, problem } = model.live) =>
+    steering?.play?.leftAt === null && !problem && holds(steering);
   for (let looks = 0; looks < 250 && !hasArrived(); looks += 1) await new Promise((done) => setTimeout(done, 20));
+  return hasArrived();
 }
 
 /** @param {number} choice */
@@ -236,6 +260,7 @@ export class Lesson extends Component {
         ${!hasLeft() && html`<${Sentence} stops=${stops} />`}
         ${hasLeft() && html`<p id="lesson-left" class="muted">You have left the scenario's path. Its timeline goes on, without its choices and words.</p>`}
         ${isAside && html`<p id="lesson-happened" role="status"><${Happened} /></p>`}
+        ${model.view === "projector" && model.live.warning && html`<p id="warning">${sign("unknown")} ${model.live.warning}</p>`}
         ${problem && html`<p id="lesson-problem">${sign("fail")} The scenario has ended: <bdi>${problem}</bdi></p>`}
       </div>
       <div class="lesson-steps">
