@@ -45,6 +45,7 @@ nav:
       - Ask why: guides/why.md
       - Use the live page: guides/live-page.md
       - Stop the time, and go back: guides/time.md
+      - Steer an algorithm by hand: guides/steering.md
       - Write a scenario: guides/scenarios.md
       - Break a DaemonSet: guides/daemonsets.md
       - Hunt for failures: guides/hunt.md
