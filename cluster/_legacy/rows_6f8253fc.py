@@ -54,6 +54,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.scheduler.spreading": ("cluster._kubernetes.scheduler.snapshot", "Constraint.occupied=@unused_kubernetes"),
     "cluster.testing": ("", ""),
     "cluster.topology": ("cluster._base.addresses", ""),
+    "cluster.ui.clients": ("", "PAUSE=@unused_checks"),
     "cluster.ui.network": ("", "EFFECTS=@unused_checks"),
     "cluster.ui.strikes": ("", "THROUGH_THE_CLUSTER=@old_healing MENDED_BY=@old_healing"),
     "cluster.world.proc.network.interceptor": ("", "join_network=@unused_nodes"),

@@ -25,6 +25,7 @@ from cluster._experiments.report.walkthrough.words import Walkthrough, walkthrou
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 
+MINIMAL = files.MINIMAL
 _RUN = "run"
 MOST = 20
 """Folders of one campaign; a folder holds every message of its run."""
@@ -56,7 +57,7 @@ class Minimal:
 
     @property
     def file(self) -> Path:
-        return self.place / files.MINIMAL
+        return self.place / MINIMAL
 
     @property
     def run_folder(self) -> Path:
@@ -79,7 +80,7 @@ def write_failures(scenario: Scenario, failures: Sequence[Result], place: Path, 
 def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal:
     """Writes `minimal.yaml` and the folder of its run."""
     failing = shrunk.failing
-    file = place / files.MINIMAL
+    file = place / MINIMAL
     write_scenario(failing.scenario.text, file)
     replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)
     scenario = replace(files.parse(failing.scenario.text, str(file), place), own_images=before.own_images)

@@ -168,3 +168,5 @@ def base_kind(kind: str) -> str:
 
 MARKS = 50
 """A comparison of `cap` used to let each reader make this many requests, however long the cut was."""
+PAUSE = 0.25
+"""The clients of the live page used to wait so many seconds between two requests of a kind."""
