@@ -37,6 +37,8 @@ _READING = ("moment", "follow", "why", "manifest", "log")
 _TRANSCRIPT = 40_000
 """Letters of the prompt's output that are kept."""
 _PROGRESS = 0.2
+_GARBAGE_OF_A_START, _MOST_GARBAGE = 3.0, 30.0
+"""Earlier clusters are collected once they have run for so many seconds in all. It takes longer than an early undo."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +70,7 @@ class Page:
         self._player: Player | None = None
         self._starting = asyncio.Lock()
         self._started = 0.0
+        self._garbage = 0.0
         self._other: _Other | None = None
         self._transcript = ""
         self._warning = ""
@@ -280,8 +283,11 @@ class Page:
         self._is_open.clear()
         earlier, self._player = self._player, None
         if earlier is not None:
+            self._garbage += earlier.now + _GARBAGE_OF_A_START
             await earlier.close()
             del earlier
+        if self._garbage > _MOST_GARBAGE:
+            self._garbage = 0.0
             gc.collect()
         player.open()
         self._player = player

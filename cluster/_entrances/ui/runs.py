@@ -76,6 +76,8 @@ def _group(scenario: Scenario) -> str:
         return "After published outages"
     if scenario.shape.members is not None:
         return "Federations"
+    if scenario.name.startswith("lesson-"):
+        return "Lessons"
     groups = (ACTIONS[step.action].group for step in walk_steps(scenario.timeline))
     faults = next((_FAULTS[group] for group in groups if group in _FAULTS), "other faults")
     if any(w.client or (w.type in WORKLOADS and WORKLOADS[w.type].asks_pods) for w in scenario.workloads):

@@ -222,7 +222,7 @@ class Runner:
         await self.log.traffic.begin(self.context.environment.folders)
         await self._record_machines()
         await self._observer.start(whole_history=True)
-        if self.context.has_apiservers or "logs" not in self.scenario.shape.options:  # an election would change those
+        if self.context.has_apiservers or _needs_leader(self.scenario):
             await cluster_setup.wait_ready(self.context, self._observer)
         if self.context.environment.spec is not None:
             await cluster_setup.delete_workload_data(self.context)
@@ -567,6 +567,14 @@ def run_to_end(world: SimWorld, runner: Runner) -> None:
         runner.log.fail_by(error, overrule=True)
     finally:
         runner.workloads.close_generators()
+
+
+def _needs_leader(scenario: Scenario) -> bool:
+    """Returns whether a store alone has to elect before its timeline begins.
+
+    An election would change the initial logs. Choices alone need no leader, and may keep it from having one."""
+    has_only_choices = bool(scenario.choices) and not scenario.timeline and not scenario.workloads
+    return "logs" not in scenario.shape.options and not has_only_choices
 
 
 def _relative(record: Record, began: float) -> Record:

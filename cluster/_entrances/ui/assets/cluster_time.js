@@ -2,7 +2,7 @@
 
 import { step } from "./choices.js";
 import { act, mayChange, model, toPresent, update } from "./model.js";
-import { Command, Text, html } from "./parts.js";
+import { Command, Text, exactClock, html } from "./parts.js";
 
 export const SPEEDS = ["0.001", "0.01", "0.1", "1", "10", "60", "max"];
 
@@ -33,7 +33,7 @@ export function TimeControls() {
   const speeds = SPEEDS.includes(time.speed) ? SPEEDS : [time.speed, ...SPEEDS];
   const moment = model.past && `${Math.max(0, Math.min(model.past.time, time.now) - 0.0005).toFixed(3)}s`;
   return html`<div class="time-controls" role="group" aria-label="The cluster's time">
-    <b id="time-now" class="nowrap" aria-busy=${model.isStepping}>${time.now.toFixed(3)} s</b>
+    <b id="time-now" class="nowrap" aria-busy=${model.isStepping}>${exactClock(time.now)}</b>
     ${time.stopped ? button("run", "Run", () => control("run")) : button("stop", "Stop", () => control("stop"))}
     <label>Speed <select id="time-speed" disabled=${disabled} value=${time.speed} onChange=${(event) => control("run", event.target.value)}>
       ${speeds.map((speed) => html`<option value=${speed}>${speed === "max" ? "as fast as it goes" : `${speed} ×`}</option>`)}</select></label>

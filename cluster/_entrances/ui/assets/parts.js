@@ -9,6 +9,8 @@ export const html = htm.bind(h);
 const CLOCK = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 export const countsSeconds = () => Boolean(model.past?.run || model.live.time); // since the start of a run or a simulated cluster
 export const clock = (time) => (countsSeconds() ? `${time.toFixed(2)} s` : CLOCK.format(time * 1000));
+// It rounds down, as the sentences and the commands do.
+export const exactClock = (time) => `${(Math.floor(time * 1000 + 1e-6) / 1000).toFixed(3)} s`;
 export const sign = (tone) => html`<i class="sign sign-${tone}"></i>`;
 export const name = (text) => html`<bdi class="name" title=${text}>${text}</bdi>`;
 export const empty = (text) => html`<p class="muted">${text}</p>`;

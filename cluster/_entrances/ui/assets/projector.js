@@ -7,7 +7,7 @@ import { Happened, Refusal } from "./happened.js";
 import { hostTrays } from "./host_choices.js";
 import { Lesson, hasLesson, lessonShows } from "./lesson.js";
 import { hasApi, mayChange, model, now, onlyAdded, shown, strike, toPresent, update } from "./model.js";
-import { clock, html } from "./parts.js";
+import { clock, exactClock, html } from "./parts.js";
 import { LargeSides } from "./sides.js";
 import { jump, playOrPause } from "./slider.js";
 import { StateTables, hasTables, shownHosts } from "./states.js";
@@ -16,7 +16,9 @@ import { Census, LiveMap } from "./topology.js";
 import { UnderWay } from "./under_way.js";
 
 function changeSpeed(by) {
-  const speed = SPEEDS[SPEEDS.indexOf(model.live.time.speed) + by];
+  const value = (text) => (text === "max" ? Infinity : Number(text));
+  const present = value(model.live.time.speed); // a lesson has speeds of its own
+  const speed = by > 0 ? SPEEDS.find((each) => value(each) > present) : SPEEDS.findLast((each) => value(each) < present);
   if (speed) control("run", speed);
 }
 
@@ -61,7 +63,7 @@ export function Projector() {
     <div class="stage">${lessonShows("map") && html`<${LiveMap} fills showsMessages=${lessonShows("messages")} tray=${lessonShows("controls") ? hostTrays() : null} />`}</div>
     <aside>${lessonShows("workers") && html`<${Census} />`}${lessonShows("logs") && html`<${StateTables} hosts=${hosts} />`}
       ${hasApi() && sides}${lessonShows("messages") && html`<${UnderWay} />`}${lessonShows("requests") && html`<${ChosenRequests} />`}${!hasApi() && sides}</aside>
-    <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap" aria-busy=${model.isStepping}>${model.live.time ? `${now().toFixed(3)} s, ${speed}` : clock(now())}</b>
+    <div class="keys" role="group" aria-label="Keys"><b id="time-now" class="nowrap" aria-busy=${model.isStepping}>${model.live.time ? `${exactClock(now())}, ${speed}` : clock(now())}</b>
       ${keys().map(([key, name, does, press]) => html`<button key=${key} onClick=${press}><kbd>${name}</kbd> ${does}</button>`)}</div>
   </main>`;
 }

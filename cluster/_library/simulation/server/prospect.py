@@ -10,6 +10,7 @@ from cluster._library.simulation.server.steering import Steering
 from cluster._world import choices
 from cluster._world.choices import Choice
 from cluster._world.proc.supervisor.control_protocol import Message
+from cluster._world.sim.host import Boot
 from cluster._world.sim.loop import SimHandle
 from cluster._world.sim.under_way import Sent
 
@@ -83,6 +84,11 @@ def _message(steering: Steering, sent: Sent) -> Message:
     }
 
 
+def is_paused(boot: Boot) -> bool:
+    """A host that a broken invariant has halted is shown as it was then."""
+    return boot.parked is not None and not boot.dead
+
+
 def _hosts(steering: Steering) -> dict[str, Message]:
     world, timers = steering.world, dict[Any, float]()
     for due, _, item in world.loop.heap:
@@ -92,7 +98,7 @@ def _hosts(steering: Steering) -> dict[str, Message]:
     found = {}
     for name in world.hosts():
         boot = world.network.hosts[name].boot
-        state = "down" if boot is None else "running" if boot.parked is None else "paused"
+        state = "down" if boot is None else "paused" if is_paused(boot) else "running"
         found[name] = {
             "state": state,
             "timeout": max(0.0, timers[boot] - world.time()) if state == "running" and boot in timers else None,

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from cluster._base.errors import OwnCodeError, UsageError
-from cluster._library.simulation.server.prospect import in_force, prospect
+from cluster._library.simulation.server.prospect import in_force, is_paused, prospect
 from cluster._library.simulation.server.simulation import Simulation
 from cluster._world.faults import to_data
 from cluster._world.proc.supervisor.control_protocol import Message
@@ -22,7 +22,7 @@ def hosts(simulation: Simulation) -> Message:
 def _describe(simulation: Simulation, host: SimHost) -> Message:
     error = simulation.world.exits.get(host.name) if (host.name, host.boots) in simulation.world.raised else None
     if host.boot is not None:
-        state = "running" if host.boot.parked is None else "stopped"
+        state = "stopped" if is_paused(host.boot) else "running"
     else:
         state = "dead" if error is None else "exited"
     return {

@@ -37,6 +37,7 @@ WORKING = (
     *("store member remove store-4", "help", "help --all", "version", "--help", "-h", "down"),
     *("up --store eventual --workers 1", "store conflicts", "time run 1", "time stop", "kill proxy-0"),
     *("time step 100ms", "time show", "time log", "time save saved.yaml", "time back", "time compare", "time redo"),
+    *("time choose timeout: store-0", "time choices"),
 )
 """Each of these lines has the status 0, in this order."""
 REFUSED = (

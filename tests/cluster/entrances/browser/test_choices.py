@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import files
 from cluster._world.journal import DELIVER, SEND
@@ -177,6 +177,7 @@ def test_each_click_is_undone_by_itself(tab):
         assert (states(tab), names(tab)) == seen.pop()
 
 
+@pytest.mark.slow
 def test_a_step_back_by_message_puts_that_message_under_way_again(tab):
     start(tab)
     tab.ask("time", id="step", text="2s")
@@ -193,6 +194,7 @@ def test_a_step_back_by_message_puts_that_message_under_way_again(tab):
             assert names(tab) == after
 
 
+@pytest.mark.slow
 def test_steps_by_decision_go_both_ways_and_one_with_nothing_to_come_leaves_the_time(tab):
     leader, *_ = with_leader(tab)
     choose(tab, "heal: messages", f"kill: {leader}")
@@ -204,6 +206,14 @@ def test_steps_by_decision_go_both_ways_and_one_with_nothing_to_come_leaves_the_
     for time, shown in reversed(seen[-4:]):
         assert (tab.time()["time"], states(tab)) == (time, shown)
         tab.ask("time", id="back", text="decision")
+
+
+def test_the_saved_scenario_of_a_store_that_was_kept_from_electing_holds(tab):
+    start(tab, f"{PAPER} --store-option heartbeat=1s --store-option election=10s")
+    tab.ask("time", id="back", text="0s")
+    choose(tab, "hold: messages", "timeout: store-1")
+    saved = files.parse(tab.ask("time", id="save")["download"]["text"], "saved.yaml", Path.cwd(), CHECKS)
+    assert evaluate(simulate(saved, saved.seed), saved.checks).outcome == "holds"
 
 
 def test_heal_all_ends_the_choices(tab):
