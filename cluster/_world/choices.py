@@ -183,7 +183,7 @@ class Choice(NamedTuple):
 
     def _sentence_without_fault(self) -> str:
         if self.action in OF_CLIENTS:
-            stale = ", and takes a stale value too" if self.may_be_stale else ""
+            stale = " alone, without a majority" if self.may_be_stale else ""
             return f"a client {self.action}s {self.request} through {self.hosts[0]}{stale}"
         if self.action == DELIVER:
             return f"{self.subject} is delivered" if self.under_way else f"the {self.subject} under way are delivered"

@@ -143,7 +143,10 @@ def followed(state: State, message: Append | InstallSnapshot) -> None:
 
 
 def truncated(state: State, message: Append, first: int, last: int) -> None:
-    _decide(state, "raft-truncate", {"leader": message.src, "first": first, "last": last}, _victory_of(message))
+    facts: dict[str, Any] = {"leader": message.src, "first": first, "last": last}
+    if not state.config.commit_own_term:  # some member may have committed them then
+        facts["unsafe"] = True
+    _decide(state, "raft-truncate", facts, _victory_of(message))
 
 
 # ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -186,5 +189,8 @@ def check_for_stall(state: State) -> None:
 def committed(state: State, index: int, matches: dict[str, int], cause: Earlier) -> None:
     """Called only for the first commit of a term, and for one that ends a stall."""
     members = sorted([name for name, match in matches.items() if match >= index])
-    _decide(state, "raft-commit", {"index": index, "members": members, "stalled": state.reasons.is_stalled}, cause)
+    facts: dict[str, Any] = {"index": index, "members": members, "stalled": state.reasons.is_stalled}
+    if (term := state.log.term(index)) != state.term:
+        facts["earlier_term"] = term
+    _decide(state, "raft-commit", facts, cause)
     state.reasons.is_stalled, state.reasons.commit_cause = False, None

@@ -6,6 +6,7 @@ import asyncio
 import shlex
 import sys
 import time
+from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -191,7 +192,7 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     if ports:
         print(f"\n{ways_in.table(ports)}")
     faults = "?" if hidden else len(by_fault(faults_in(status)))
-    print(f"\n{_leader_clause(session.spec, status['leader'])}faults in force: {faults}")
+    print(f"\n{_leader_clause(session.spec, status['leader'])}faults in force: {faults}{_choices_clause(status)}")
     if session.is_simulated:
         from cluster._library.simulation.control import state_of
 
@@ -209,6 +210,10 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
         where = ", ".join(f"etcd-{i} {word}" for i, word in enumerate(session.spec.etcd.endpoints))
         print(f"the store is a real etcd, outside of the cluster: {where}")
     return 0
+
+
+def _choices_clause(status: Mapping[str, Any]) -> str:
+    return f"; choices in force: {len(status['choices'])}" if status.get("choices") else ""
 
 
 def _leader_clause(spec: ClusterSpec, leader: str) -> str:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Any
 
 from cluster._experiments.checkers.numbers import counted
@@ -88,21 +89,9 @@ class RunChoices:
         if choice.action in choices.NO_FAULTS:
             self._note(choice, choice.sentence())
             return
-        directions = self._directions(choice)
-        fault = InjectedFault(
-            id="",  # the log numbers them
-            action=_action_in_timeline(choice),
-            name=str(choice),
-            place=self._listed.get(choice, self._scenario.place),
-            since=self._log.now(),
-            until=None,
-            targets=self._targets(choice),
-            args=_arguments(choice),
-            rules=(made.id,),
-            directions=directions,
-            may_miss=True,  # `heal` says more exactly what did not fit
-        )
-        self._numbers[made] = self._log.add_fault(fault)
+        place = self._listed.get(choice, self._scenario.place)
+        fault = as_fault(made, self.chooser.world.hosts())
+        self._numbers[made] = self._log.add_fault(replace(fault, place=place, since=self._log.now()))
 
     def _end_fault(self, made: Made) -> None:
         if made in self._numbers:
@@ -122,24 +111,43 @@ class RunChoices:
         self._log.update_fault(number, links=links, proof=proof_of(links), effect=effect)
         self._log.update_fault(number, name=str(choice), args=_arguments(choice))  # a policy may have shortened it
 
-    def _targets(self, choice: Choice) -> tuple[str, ...]:
-        if choice.is_of_one_message:
-            return choice.message.host, choice.message.to
-        if choice.messages is None:
-            return choice.hosts
-        named = (*choice.messages.senders, *choice.messages.receivers)
-        return tuple(dict.fromkeys(named or self.chooser.world.hosts()))
 
-    def _directions(self, choice: Choice) -> tuple[Direction, ...]:
-        everyone = tuple(self.chooser.world.hosts())
-        if choice.is_of_one_message:
-            return (((choice.message.host,), (choice.message.to,)),)
-        if choice.messages is not None:
-            return ((choice.messages.senders or everyone, choice.messages.receivers or everyone),)
-        if choice.action != choices.ISOLATE:
-            return ()
-        others = tuple(name for name in everyone if name not in choice.hosts)
-        return (choice.hosts, others), (others, choice.hosts)
+def as_fault(made: Made, everyone: Sequence[str]) -> InjectedFault:
+    """Returns a choice that has just begun among these hosts, as checks, reports and `why` know it."""
+    choice = made.choice
+    return InjectedFault(
+        id="",  # the log numbers them
+        action=_action_in_timeline(choice),
+        name=str(choice),
+        place="",
+        since=made.since,
+        until=None,
+        targets=_targets(choice, tuple(everyone)),
+        args=_arguments(choice),
+        rules=(made.id,),
+        directions=_directions(choice, tuple(everyone)),
+        may_miss=True,  # `heal` says more exactly what did not fit
+    )
+
+
+def _targets(choice: Choice, everyone: tuple[str, ...]) -> tuple[str, ...]:
+    if choice.is_of_one_message:
+        return choice.message.host, choice.message.to
+    if choice.messages is None:
+        return choice.hosts
+    named = (*choice.messages.senders, *choice.messages.receivers)
+    return tuple(dict.fromkeys(named or everyone))
+
+
+def _directions(choice: Choice, everyone: tuple[str, ...]) -> tuple[Direction, ...]:
+    if choice.is_of_one_message:
+        return (((choice.message.host,), (choice.message.to,)),)
+    if choice.messages is not None:
+        return ((choice.messages.senders or everyone, choice.messages.receivers or everyone),)
+    if choice.action != choices.ISOLATE:
+        return ()
+    others = tuple(name for name in everyone if name not in choice.hosts)
+    return (choice.hosts, others), (others, choice.hosts)
 
 
 def _action_in_timeline(choice: Choice) -> str:

@@ -6,6 +6,7 @@ from functools import partial
 
 from cluster._experiments.execution.evidence import directions_of
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
+from cluster._experiments.history.run import InjectedFault
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._world.interface import World
 from cluster._world.reasons import STRUCK, STRUCK_AGAIN, UNDONE
@@ -23,6 +24,19 @@ def note_fault(action: ActionContext, result: ActionResult, since: float) -> Non
     which = {"name": result.name, "since": since}
     action.on_installed = lambda rules: hub.world.note_fault(STRUCK_AGAIN, {**which, "rules": rules})
     result.on_undone = partial(hub.world.note_fault, UNDONE, which)
+
+
+def note_choice(world: World, id: str, fault: InjectedFault, *, lasts: bool) -> None:
+    """Notes the beginning of a choice in a simulated cluster. Only `note_end_of_choice` ends it, and no `heal`."""
+    args = {name: fault.args[name] for name in _DECIDING_ARGS if name in fault.args}
+    data = {"id": id, "action": fault.action, "name": fault.name, "text": fault.text, "since": fault.since}
+    data |= {"lasts": lasts, "repeats": False, "is_choice": True, "planned": 0.0, "ends_containers": False}
+    data |= {"targets": fault.targets, "args": args, "rules": fault.rules, "directions": fault.directions}
+    world.note_fault(STRUCK, data | {"installed": [], "evictions": [], "objects": []})
+
+
+def note_end_of_choice(world: World, fault: InjectedFault) -> None:
+    world.note_fault(UNDONE, {"name": fault.name, "since": fault.since})
 
 
 def note_struck(world: World, action: str, result: ActionResult, since: float, *, planned: float, text: str) -> None:

@@ -572,9 +572,10 @@ def run_to_end(world: SimWorld, runner: Runner) -> None:
 def _needs_leader(scenario: Scenario) -> bool:
     """Returns whether a store alone has to elect before its timeline begins.
 
-    An election would change the initial logs. Choices alone need no leader, and may keep it from having one."""
-    has_only_choices = bool(scenario.choices) and not scenario.timeline and not scenario.workloads
-    return "logs" not in scenario.shape.options and not has_only_choices
+    An election would change the initial logs. Choices may keep it from having a leader, and count their times from the
+    start. So beside them, a timeline whose entries all have times begins at the start too."""
+    is_timed = not scenario.workloads and all(step.at is not None for step in scenario.timeline)
+    return "logs" not in scenario.shape.options and not (scenario.choices and is_timed)
 
 
 def _relative(record: Record, began: float) -> Record:

@@ -60,6 +60,8 @@ class _Ends:
     def of(self, struck: Mapping[str, Any]) -> float | None:
         since = struck["since"]
         undone = self._undone.get((struck["name"], since), inf)
+        if struck.get("is_choice"):
+            return None if undone == inf else undone
         ends = [undone, self._next(None, since), self._next(struck["id"], since)]
         # A held fault outlasts its rules, which another fault may have set aside.
         if not struck["repeats"] and not struck.get("is_held"):

@@ -128,7 +128,7 @@ class Choosing:
         words = {"request": f"{request.choice.action} {request.choice.request}", "answer": request.answer}
         shown = {name: row[name] for name in ("number", "began", "ended", "outcome")}
         shown |= {name: printable(self._secrets.in_text(text)) for name, text in words.items()}
-        shown |= {"through": request.choice.hosts[0], "mayBeStale": request.choice.may_be_stale}
+        shown |= {"through": request.choice.hosts[0], "acceptsStale": request.choice.may_be_stale}
         if "messages" in row:
             shown |= {"messages": list(map(self._message, row["messages"])), "hasMore": row["hasMore"]}
         return shown

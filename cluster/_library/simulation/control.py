@@ -331,7 +331,8 @@ class TimeControl:
         from cluster._library.simulation.outcomes import outcome_of  # a slow import that a step does without
 
         async with self._reading_files():
-            return outcome_of(self._where, await self._world.status(), since, actions)
+            shown = (await self._world.call("choices", states=True))["states"]
+            return outcome_of(self._where, await self._world.status(), since, actions, shown)
 
     async def _repeat(self, op: str, **fields: Any) -> tuple[TimeState, Cut | None]:
         """Returns the state after the repetition, and where it has ended if it was interrupted.
@@ -407,18 +408,26 @@ class TimeControl:
 
     async def scenario(self, name: str, folder: Path = Path()) -> str:
         """Returns the text of a scenario with the faults, writes and choices so far, for a file in that folder."""
+        from cluster._library.simulation.saved_choices import Chosen, as_actions
         from cluster._library.simulation.scenario import played_text, scenario_text
 
         actions, state = [each for each in await self.actions() if not each.is_choice], await self.state()
         prospect = await self._world.call("choices", made=True)
-        made = list(map(Choice.from_row, prospect["made"]))
+        made = [Chosen(Choice.from_row(row), since, until) for row, since, until in prospect["made"]]
+        choices = [each.choice for each in made]
         async with self._reading_files():
             if prospect["play"] is not None:
                 _, begun = next(input_log.with_operation(self._where / INPUTS, input_log.PLAY))
-                return played_text(name, begun.message, prospect["play"], made, actions, state.time, folder)
-            leader = store_leader_at(self._where, actions[0].since) if actions else ""
+                return played_text(name, begun.message, prospect["play"], choices, actions, state.time, folder)
+            leader = (
+                store_leader_at(self._where, min(times))
+                if (times := [each.since for each in (*actions, *made)])
+                else ""
+            )
             spec = first_spec(self._where)
-        return scenario_text(name, spec, state.seed, actions, state.time, leader, folder, made)
+        if not spec.only:
+            actions = sorted([*actions, *as_actions(made, list(prospect["hosts"]))], key=lambda each: each.since)
+        return scenario_text(name, spec, state.seed, actions, state.time, leader, folder, choices if spec.only else ())
 
 
 def _step_seconds(duration: Duration) -> float:

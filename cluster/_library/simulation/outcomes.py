@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
+from zlib import crc32
 
 from cluster._base.durable import replace_file
 from cluster._base.printable import printable
@@ -24,6 +25,8 @@ from cluster._world.decisions.values import DECISION
 from cluster._world.journal_text import describe
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import STATES
+from cluster._world.shown_states import UP, State
+from cluster._world.state_words import brief_value
 
 _COLUMNS = {
     "Node": ("Status",),
@@ -35,6 +38,8 @@ _COLUMNS = {
 }
 """The kinds that are compared, each with the columns of `get` that say how it is."""
 MOST_SHOWN = 15
+_SHORT = 15
+"""`brief_value` leaves nothing out of a value with at most so many letters."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,16 +105,32 @@ def _table(differences: Mapping[str, tuple[str, str]]) -> list[str]:
     return [f"{name:<{first}}   {other:<{second}}   {present}" for name, other, present in rows]
 
 
-def outcome_of(where: Path, status: Mapping[str, Any], since: float, actions: Sequence[Action]) -> Outcome:
-    """Sums up these actions and what has happened since a time. `status` is that of the stopped cluster."""
+def outcome_of(
+    where: Path, status: Mapping[str, Any], since: float, actions: Sequence[Action], shown: Mapping[str, State]
+) -> Outcome:
+    """Sums up these actions and what has happened since a time. `status` is that of the stopped cluster, and `shown`
+    has the states that its hosts show."""
     evidence, clock = evidence_of_cluster(Layout.of(where)), status["simulation"]
     hosts = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items()}
     state = {**hosts, "leader:store": _leader(evidence, hosts), **_workloads(evidence, clock["epoch"] + clock["now"])}
     later = (note for note in evidence.notes if note[0] >= since and note[4] == DECISION and note[2] in hosts)
     decisions = [(note[0], f"{note[2]} {describe(DECISION, note[5])}") for note in later]
-    outcome = Outcome(clock["now"], clock["digest"], log_lines(actions), decisions, state)
     secrets = evidence.secrets()
+    for host, values in shown.items():
+        state |= _shown_values(host, values if secrets is None else secrets.in_own_body(values))
+    outcome = Outcome(clock["now"], clock["digest"], log_lines(actions), decisions, state)
     return outcome if secrets is None else secrets.in_value(outcome)
+
+
+def _shown_values(host: str, values: State) -> dict[str, str]:
+    """A long value is abridged. So it gets a checksum, by which it differs even where it is not shown."""
+    found = {}
+    for name, value in values.items():
+        is_abridged = isinstance(value, list | dict | str | bytes) and len(whole := repr(value)) > _SHORT
+        checksum = f" #{crc32(whole.encode(errors='replace')):08x}" if is_abridged else ""
+        found[f"{host} {name}"] = brief_value(value) + checksum
+    del found[f"{host} {UP}"]
+    return found
 
 
 def _leader(evidence: Evidence, hosts: Mapping[str, str]) -> str:

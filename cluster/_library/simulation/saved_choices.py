@@ -5,32 +5,49 @@ from __future__ import annotations
 import math
 import os
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from cluster._base.units import format_duration
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import reader, writer
+from cluster._library.simulation.actions import Action
 from cluster._world import choices
 from cluster._world.choices import Choice
 
 
-def repeatable(made: Sequence[Choice], *, is_exact: bool) -> tuple[list[Choice], list[str]]:
-    """Returns the choices to keep, and the sentences of the others.
+class Chosen(NamedTuple):
+    """A choice that was made at the time `since`, and was over at `until`."""
 
-    Only if a run of the file `is_exact` do its messages have the same names, and are under way at the same times."""
-    kept, left_out = [], []
-    held: set[choices.Messages | None] = set()
-    for choice in made:
-        if choice.action == choices.HOLD:
-            held.add(choice.messages)
-        ends_hold = choice.action == choices.HEAL and choice.messages is not None and choice.messages in held
-        needs_names = choice.is_of_one_message or choice.action in (choices.HOLD, choices.DELIVER) or ends_hold
-        if needs_names and not is_exact:
-            left_out.append(choice.sentence())
-        else:
-            kept.append(choice)
-    return kept, left_out
+    choice: Choice
+    since: float
+    until: float | None
+
+
+def as_actions(made: Sequence[Chosen], hosts: Sequence[str]) -> list[Action]:
+    """Returns the choices of a whole cluster as actions, of which those of hosts have an entry.
+
+    A new whole cluster has other messages under way, and its timeline begins only after its boot. A list of choices
+    would neither fit it, nor keep its order with the user's other actions."""
+    actions = []
+    for number, (choice, since, until) in enumerate(made):
+        if choice.action in (choices.START, choices.HEAL):  # they are the ends of others
+            continue
+        action = Action(since, since, choice.sentence(), _entry(choice, hosts), ids=(f"choice {number}",), ended=until)
+        actions.append(replace(action, names=choice.hosts))
+    return actions
+
+
+def _entry(choice: Choice, hosts: Sequence[str]) -> dict[str, Any] | None:
+    named = list(choice.hosts)
+    if choice.action == choices.KILL:
+        return {"kill": {"targets": named, "disk": choice.disk}}
+    if choice.action == choices.PAUSE:
+        return {"pause": named}
+    if choice.action == choices.ISOLATE:
+        return {"partition": {"between": [named, [name for name in hosts if name not in named]]}}
+    return None
 
 
 def played_document(

@@ -50,7 +50,8 @@ class _Timed:
     entry: Entry = field(compare=False)
 
 
-def saved_timeline(actions: Sequence[Action], spec: ClusterSpec) -> SavedTimeline:
+def saved_timeline(actions: Sequence[Action], spec: ClusterSpec, *, is_exact: bool = False) -> SavedTimeline:
+    """One that `is_exact` keeps the fractions of a millisecond, by which its entries lie between choices."""
     saved = SavedTimeline()
     kept = _repeatable(actions, spec, saved.left_out)
     overruled = {id for action in kept for id in action.overrules}
@@ -66,7 +67,7 @@ def saved_timeline(actions: Sequence[Action], spec: ClusterSpec) -> SavedTimelin
         saved.latest = action.text
         saved.names_masters |= not action.writes and bool(_OF_MASTERS.search(str(action.entry)))
     for each in sorted(timed):
-        saved.entries.append({**each.entry, "at": _duration(each.time)})
+        saved.entries.append({**each.entry, "at": _exact(each.time) if is_exact else _duration(each.time)})
         saved.end = each.time
     saved.left_out = list(dict.fromkeys(saved.left_out))
     return saved
@@ -118,6 +119,11 @@ def _is_graceful(entry: Entry) -> bool:
     """The `for` of such a shutdown counts from its end."""
     fields = entry.get("poweroff")
     return isinstance(fields, dict) and fields.get("way") == GRACEFUL
+
+
+def _exact(seconds: float) -> str:
+    """Rounds up, so that an entry stays behind the choice of its instant."""
+    return f"{seconds + 1e-8:.8f}s"
 
 
 def _duration(seconds: float) -> str:

@@ -39,13 +39,12 @@ def scenario_text(
     now: float,
     leader: str,
     folder: Path,
-    made: Sequence[Choice] = (),
+    choices: Sequence[Choice] = (),
 ) -> str:
     """Returns the text of a scenario that repeats the actions. The comment at its top names those that it leaves out.
 
     `leader` led the store before the first action. Raises UsageError if a timeline can do none of the actions,
-    and no choice was `made` that can be repeated."""
-    choices, lost_choices = saved_choices.repeatable(made, is_exact=bool(spec.only))
+    and there are no `choices`. With those, the timeline has to begin at the time 0."""
 
     def document(saved: SavedTimeline) -> dict[str, Any]:
         timeline = list(saved.entries)
@@ -54,7 +53,7 @@ def scenario_text(
         return {
             "capstan": FORMAT,
             "name": name,
-            "title": f"From a simulated cluster: {printable(saved.latest or made[-1].sentence())[:200]}",
+            "title": f"From a simulated cluster: {printable(saved.latest or choices[-1].sentence())[:200]}",
             "seed": seed,
             **({"cluster": cluster} if (cluster := _cluster(spec)) else {}),
             **({"timeline": timeline} if timeline else {}),
@@ -77,8 +76,7 @@ def scenario_text(
     while is_refused(actions):
         first = bisect_left(range(len(actions)), True, key=lambda last: is_refused(actions[: last + 1]))
         actions[first] = replace(actions[first], entry=None, ends=False)
-    saved = saved_timeline(actions, spec)
-    saved.left_out += lost_choices
+    saved = saved_timeline(actions, spec, is_exact=bool(choices))
     if not saved.entries and not choices:
         raise _nothing_to_save(saved.left_out)
     data = document(saved)

@@ -72,7 +72,8 @@ def _won(facts: Facts) -> str:
 def _truncate(facts: Facts) -> str:
     first, last = facts["first"], facts["last"]
     entries = f"entry {first}" if first == last else f"entries {first} to {last}"
-    return f"overwrote its uncommitted {entries} with the log of the leader {facts['leader']}"
+    which = entries if facts.get("unsafe") else f"uncommitted {entries}"
+    return f"overwrote its {which} with the log of the leader {facts['leader']}"
 
 
 def _lost_quorum(facts: Facts) -> str:
@@ -87,6 +88,8 @@ def _no_commit(facts: Facts) -> str:
 
 def _commit(facts: Facts) -> str:
     members = _listed(facts["members"])
+    if earlier := facts.get("earlier_term"):
+        return f"committed entry {facts['index']} of the earlier term {earlier} by counting its copies on {members}"
     if facts["stalled"]:
         return f"committed again, up to entry {facts['index']}, which {members} had stored"
     return f"made the first commit of term {facts['term']}: {members} had stored entry {facts['index']}"

@@ -22,11 +22,11 @@ const hops = ({ messages, hasMore }) => html`
   <ol class="messages" id="hops">${messages.map((message, n) => html`<${Hop} key=${n} message=${message} />`)}</ol>
   ${hasMore && empty("Later messages were not followed.")}`;
 
-function Request({ request: { number, request, through, mayBeStale, outcome, answer, isStale } }) {
+function Request({ request: { number, request, through, acceptsStale, outcome, answer, isStale } }) {
   const isFollowed = number === followedRequest();
   const { now, isSlow } = steering();
   return html`<li data-request=${number} class=${isFollowed ? "is-followed" : ""}>
-    <div class="request"><p><bdi>${request} through ${through}${mayBeStale && " alone"}:</bdi>${" "}
+    <div class="request"><p><bdi>${request} through ${through}${acceptsStale && " alone"}:</bdi>${" "}
       ${sign(isStale ? "unknown" : TONES[outcome])} <b><bdi>${answer}</bdi></b> ${isStale && html`<span class="tag tag-warning">stale</span>`}</p>
       <button aria-pressed=${isFollowed} aria-label="Follow ${request}" onClick=${() => update({ request: isFollowed ? 0 : number })}>Follow</button></div>
     ${isFollowed && html`<${Asked} operation="follow" body=${{ id: String(number) }} about=${isSlow ? now : Math.floor(2 * now)} show=${hops} />`}

@@ -22,7 +22,7 @@ _LARGEST_BODY = 20_000
 
 
 def prospect(simulation: Simulation, request: Message) -> Message:
-    """The request may name a read or a write to `follow`. `made` asks for all choices so far.
+    """The request may name a read or a write to `follow`. `made` and `states` ask for more.
 
     A `page` also gets the latest choice, the order in which the messages were sent, and of a flood Raft's first."""
     steering = simulation.steering
@@ -45,9 +45,11 @@ def prospect(simulation: Simulation, request: Message) -> Message:
         "play": _play(simulation),
     }
     if request.get("made"):
-        answer["made"] = [made.choice for made in steering.chooser.made]
+        answer["made"] = [(made.choice, made.since, made.until) for made in steering.chooser.made]
     if request.get("page"):
         answer |= _latest_choices(steering)
+    if request.get("states"):
+        answer["states"] = steering.chooser.states.latest
     return answer
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
@@ -44,7 +45,19 @@ class Steering:
         chooser.on_end.append(self._announce)
 
     def _announce(self, made: Made) -> None:
-        if not made.choice.is_instant:
+        """Notes the beginning or the end of a choice, so that `why` and the page know it as a fault."""
+        if made.choice.action in choices.NO_FAULTS:
+            return
+        from cluster._experiments.execution import choices as of_runs  # a cluster without choices needs neither
+        from cluster._experiments.execution import fault_notes
+
+        fault, lasts = of_runs.as_fault(made, self.world.hosts()), not made.choice.is_instant
+        if made.until is None:
+            typed = ", ".join(f"{name}: {value}" for name, value in made.choice.to_data().items() if name != "at")
+            fault_notes.note_choice(self.world, made.id, replace(fault, text=f"choose {typed}"), lasts=lasts)
+        elif lasts:
+            fault_notes.note_end_of_choice(self.world, fault)
+        if lasts:
             self._on_change()
 
     def lasting(self) -> list[Made]:

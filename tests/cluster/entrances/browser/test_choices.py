@@ -216,6 +216,63 @@ def test_the_saved_scenario_of_a_store_that_was_kept_from_electing_holds(tab):
     assert evaluate(simulate(saved, saved.seed), saved.checks).outcome == "holds"
 
 
+def saved_run(tab):
+    saved = files.parse(tab.ask("time", id="save")["download"]["text"], "saved.yaml", Path.cwd(), CHECKS)
+    return simulate(saved, saved.seed)
+
+
+def test_a_saved_store_keeps_the_order_of_faults_and_choices_in_one_instant(tab):
+    leader, one, other = with_leader(tab)
+    choose(tab, "heal: messages", f"write: x=0, through: {leader}")
+    tab.ask("time", id="step", text="10ms")
+    for name in (one, other):
+        assert tab.typed(f"kill {name}")[0] == 0
+    choose(tab, f"write: x=1, through: {leader}")
+    tab.ask("time", id="step", text="6s")
+    answers = [f"{each['request']} through {leader}: {each['answer']}" for each in prospect(tab)["requests"]]
+    assert "acknowledged" in answers[0]
+    assert "unknown" in answers[1]
+    assert [each.text for each in saved_run(tab).moments if each.text.startswith("write ")] == answers
+
+
+@pytest.mark.slow
+def test_a_saved_whole_cluster_has_the_choices_of_hosts_in_its_timeline_and_names_the_others(tab):
+    start(tab, "up --workers 2")
+    assert tab.typed("kill proxy-0")[0] == 0
+    choose(tab, "isolate: kubelet-1", "kill: scheduler-0", "timeout: store-0")
+    tab.ask("time", id="step", text="2s")
+    choose(tab, "start: scheduler-0", "heal: kubelet-1")
+    tab.ask("time", id="step", text="1s")
+    text = tab.ask("time", id="save")["download"]["text"]
+    assert text.startswith("# This file leaves out: the clocks of store-0 jump")
+    struck = [fault for fault in saved_run(tab).strikes if fault.action != "moveLeader"]
+    assert [fault.action for fault in struck] == ["kill", "partition", "kill"]
+    assert [round(fault.until - fault.since) for fault in struck[1:]] == [2, 2]
+
+
+@pytest.mark.parametrize(
+    ("text", "words"), [("isolate: {}", "was cut off"), ("kill: {}", "was killed"), ("pause: {}", "was paused")]
+)
+def test_why_and_status_know_a_choice_as_a_fault(tab, text, words):
+    start(tab, "up --only store")
+    tab.ask("time", id="step", text="1s")
+    follower = next(name for name, state in states(tab).items() if state["role"] == "follower")
+    choose(tab, text.format(follower))
+    tab.ask("time", id="step", text="2s")
+    answer = tab.typed(f"why {follower}")[1]
+    assert words in answer, answer
+    assert f"choose {text.format(follower)}" in answer, answer
+    assert "choices in force: 1" in tab.typed("status")[1]
+
+
+def test_outcomes_are_compared_by_their_shown_states(tab):
+    leader, one, _ = with_leader(tab)
+    choose(tab, f"write: x=1, through: {leader}", f"deliver: messages to {one}")
+    tab.ask("time", id="back")
+    differences = json.loads(tab.typed("time compare -o json")[1])["differences"]
+    assert list(differences) == [f"{one} log"]
+
+
 def test_heal_all_ends_the_choices(tab):
     leader, one, _ = with_leader(tab)
     choose(tab, f"kill: {leader}", f"isolate: {one}")

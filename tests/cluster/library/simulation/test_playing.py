@@ -86,9 +86,10 @@ def test_a_choice_leaves_the_path_and_the_saved_scenario_follows_it(playing):
     choose(simulation, "kill: server-2")
     assert run_until(simulation, 4.0) == []
     found = prospect(simulation, {"made": True})
-    assert [(each.action, each.hosts) for each in found["made"]] == [("kill", ("server-1",)), ("kill", ("server-2",))]
+    made = [choice for choice, _, _ in found["made"]]
+    assert [(each.action, each.hosts) for each in made] == [("kill", ("server-1",)), ("kill", ("server-2",))]
     assert found["hosts"]["server-2"]["state"] == "down"
-    text = played_text("mine", request(), found["play"], found["made"], [], 4.0, RAFT.parent)
+    text = played_text("mine", request(), found["play"], made, [], 4.0, RAFT.parent)
     run = simulate(files.parse(text, "mine.yaml", RAFT.parent, CHECKS), 3)
     assert messages(run.records, 3.99) == messages(simulation.records, 3.99)
 
