@@ -5,6 +5,8 @@ field   {name, text, colour, fresh, was}     a value on the card. `fresh`: the h
         {name, keyed, length, columns, commit, cells}    the host's row in the table of a list or a (`keyed`) dict
 cells   [[index or key, cell, fresh, the cell that it has replaced]]    indexes begin at 1; a removed item has no cell
 
+A replaced cell may have been `committed` on its host. A row `hasCommitted` if the latest step has raised `commit`.
+
 All rows of a table have the same indexes or keys, of `columns` in all, so that they can be compared.
 """
 
@@ -30,6 +32,8 @@ MOST_CELLS = 400
 """A table of many hosts has fewer columns, so that it has about so many cells."""
 COMMIT_NAMES = ("commit", "commit_index", "committed")
 """A whole number of such a name says how many items of the host's first list are committed."""
+STRUCK_SECONDS = 120.0
+"""A list's replaced item is kept until its host's first change after so long, or for good if it had been committed."""
 _MOST_KEYS = 2000
 """So many keys of each dict are compared."""
 _CACHED_CELLS = 5000
@@ -46,13 +50,24 @@ class _Change(NamedTuple):
     old: Any
 
 
+class _Struck(NamedTuple):
+    """An item of a list that was overwritten or removed."""
+
+    time: float
+    item: Any
+    was_committed: bool
+
+
 @dataclass(slots=True)
 class _History:
-    """When a host's state last changed, and the latest change of each name."""
+    """When a host's state last changed, the latest change of each name, and what its lists have lost, by index."""
 
     time: float
     changes: dict[str, _Change] = field(default_factory=dict)
     is_partial: bool = False
+    struck: dict[str, dict[int, _Struck]] = field(default_factory=dict)
+    committed: dict[str, int] = field(default_factory=dict)
+    """How many of a list's present items have ever been committed. A restart may lower the commit index itself."""
 
 
 class StateViews:
@@ -93,6 +108,27 @@ class StateViews:
             earlier = history.changes.get(name)
             if not is_first and (earlier is None or earlier.time < time):  # one instant is one step
                 history.changes[name] = _Change(time, old)
+        for name in (name for name, is_keyed in self._tables if not is_keyed):
+            self._follow_list(host, name, changed.get(name, (None,))[0])
+
+    def _follow_list(self, host: str, name: str, old: Any) -> None:
+        """`old` is the value before the host's latest note, if that has changed it."""
+        history, new = self._histories[host], self.latest[host].get(name)
+        if not isinstance(new, list):
+            return
+        committed, struck = history.committed.get(name, 0), history.struck.get(name, {})
+        lost = _lost_indexes(old, new) if isinstance(old, list) else []
+        struck |= {index: _Struck(history.time, old[index - 1], index <= committed) for index in lost}
+        kept = [
+            (index, each)
+            for index, each in struck.items()
+            if each.was_committed or history.time - each.time < STRUCK_SECONDS
+            if new[index - 1 : index] not in ([each.item], [None])
+        ]
+        kept.sort(key=lambda pair: (pair[1].was_committed, pair[1].time))
+        history.struck[name] = dict(kept[-MOST_COLUMNS:])
+        untouched = min(committed, lost[0] - 1) if lost else committed
+        history.committed[name] = min(len(new), max(untouched, self._commit(host, name) or 0))
 
     def _classify(self, name: str, value: Any) -> None:
         """Gives out colours and tables in the order of the notes, so that they do not depend on when a page looks."""
@@ -136,7 +172,8 @@ class StateViews:
         if is_keyed:
             return _keys(values, earlier, most)
         commits = [self._commit(host, name) or 0 for host in hosts]
-        return _indexes(values, earlier, commits, most)
+        struck = {index for host in hosts for index in self._histories[host].struck.get(name, ())}
+        return _indexes(values, earlier, commits, sorted(struck), most)
 
     def _old(self, host: str, name: str) -> Any:
         """Returns a list or a dict as it was before its latest change."""
@@ -188,16 +225,25 @@ class StateViews:
         value, old, is_fresh = self.latest[host][name], self._old(host, name), self._is_fresh(host, name)
         is_keyed = isinstance(value, dict)
         keys, total = self._columns[name, is_keyed]
+        struck = {} if is_keyed else self._histories[host].struck.get(name, {})
         cells = []
         for key in keys:
             new, was = self._cell(name, value, key), self._cell(name, old, key)
             differs = (new and new["id"]) != (was and was["id"])
+            if not differs:
+                was = None
+            if key in struck:
+                was = self._cell_of(struck[key].item) | ({"committed": True} if struck[key].was_committed else {})
             if new or was or (not is_keyed and key <= len(value)):
                 label = text_of(key, MAX_NAME) if is_keyed else key
-                cells.append([label, new, differs and is_fresh, was if differs else None])
+                cells.append([label, new, differs and is_fresh, was])
         row = {"name": text_of(name, MAX_NAME), "keyed": is_keyed, "length": len(value), "columns": total}
         if (commit := self._commit(host, name)) is not None:
-            row |= {"commit": commit, "fresh": self._is_fresh(host, _commit_name(self.latest[host]))}
+            commit_name = _commit_name(self.latest[host])
+            row |= {"commit": commit, "fresh": self._is_fresh(host, commit_name)}
+            before = self._histories[host].changes[commit_name].old if row["fresh"] else None
+            if isinstance(before, int) and before < commit:
+                row["hasCommitted"] = True
         return row | {"cells": cells}
 
     def _cell(self, name: str, value: Any, key: Any) -> Cell | None:
@@ -207,13 +253,15 @@ class StateViews:
         item = value[key if is_keyed else key - 1]
         if item is None and not is_keyed:  # a hole in a log disagrees with nothing
             return None
+        colour = self._word_colour(name, item) if is_keyed else ""
+        return self._cell_of(item) | {"colour": colour} if colour else self._cell_of(item)
+
+    def _cell_of(self, item: Any) -> Cell:
         if id(item) not in self._cells:
             if len(self._cells) >= _CACHED_CELLS:
                 self._cells.clear()
             self._cells[id(item)] = item, cell_of(item)  # the item is kept, so that no other gets its id
-        cell = self._cells[id(item)][1]
-        colour = self._word_colour(name, item) if is_keyed else ""
-        return cell | {"colour": colour} if colour else cell
+        return self._cells[id(item)][1]
 
 
 def _table_of(name: str, value: Any) -> _Table | None:
@@ -238,16 +286,26 @@ def _first_difference(one: Sequence[Any], other: Sequence[Any]) -> int:
     return next((place + 1 for place in unequal if None not in (one[place], other[place])), 0)
 
 
+def _lost_indexes(old: list[Any], new: list[Any]) -> list[int]:
+    """Returns the first indexes whose items were overwritten or removed. One that becomes a hole is only compacted."""
+    if old == new[: len(old)]:
+        return []
+    overwritten = (index for index in compress(count(1), map(ne, old, new)) if new[index - 1] is not None)
+    lost = chain(overwritten, range(len(new) + 1, len(old) + 1))
+    return list(islice((index for index in lost if old[index - 1] is not None), MOST_COLUMNS))
+
+
 def _indexes(
-    lists: Sequence[list[Any]], earlier: Sequence[list[Any]], commits: Sequence[int], most: int
+    lists: Sequence[list[Any]], earlier: Sequence[list[Any]], commits: Sequence[int], struck: Sequence[int], most: int
 ) -> tuple[list[int], int]:
     """Returns the indexes around disagreements, overwritten items, ends and commit indexes, and the highest one."""
-    end = max(map(len, (*lists, *earlier)))
+    end = max([*map(len, (*lists, *earlier)), *struck])
     if end <= most:
         return list(range(1, end + 1)), end
     longest = max(lists, key=len)
     disagreements = sorted(_first_difference(each, longest) for each in lists)
-    anchors = [len(longest), *disagreements, *map(_first_difference, lists, earlier), *map(len, lists), *commits]
+    anchors = [len(longest), *disagreements, *map(_first_difference, lists, earlier), *struck[:1]]
+    anchors += [*map(len, lists), *commits]
     anchors = list(dict.fromkeys(filter(None, anchors))) or [end]
     near = (anchor + side * distance for distance in range(most) for anchor in anchors for side in (-1, 1))
     return sorted(_first_distinct((index for index in near if 1 <= index <= end), most)), end

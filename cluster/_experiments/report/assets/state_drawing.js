@@ -65,6 +65,7 @@ const StateDrawing = {
     const standing = row.commit === undefined ? "" : key <= row.commit ? "committed" : "uncommitted";
     const oddity = isOdd && (standing === "uncommitted" ? "conflicting" : "differing");
     const looks = cell ? [standing, oddity, was && !table.keyed && "overwritten"].filter(Boolean) : ["removed"];
+    if (was?.committed) looks.push("was-committed");
     const box = this.add(element, "div", `state-cell ${looks.join(" ")}${fresh && row.host.marks ? " is-fresh" : ""}`);
     const { head, rest, text, colour } = cell ?? was;
     this.paint(box, colour);
@@ -182,13 +183,15 @@ const StateDrawing = {
       ["conflicting", "conflicts with the newest log"],
       ["differing", "differs from others"],
       ["removed", "removed"],
+      ["overwritten:not(.was-committed)", "overwritten"],
+      ["was-committed", "committed, then overwritten"],
       ["is-fresh", "just changed"],
     ].filter(([look]) => parent.querySelector(`td .${look}`));
     const legend = this.add(parent, "p", "state-legend");
     if (hasOutline) this.add(legend, "span", "", "A cell shows its entry's term.");
     for (const [look, text] of signs) {
       const item = this.add(legend, "span");
-      this.add(item, "i", `sign-of-${look}`);
+      this.add(item, "i", `sign-of-${look.split(":")[0]}`);
       item.append(text);
     }
   },

@@ -11,7 +11,7 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.history.secret_values import MASK, Secrets
 from cluster._experiments.report import state_frames
 from cluster._experiments.report.state_texts import MAX_TEXT, cell_of
-from cluster._experiments.report.state_views import MOST_COLUMNS, MOST_FIELDS, StateViews
+from cluster._experiments.report.state_views import MOST_COLUMNS, MOST_FIELDS, STRUCK_SECONDS, StateViews
 from cluster._world.journal import frame
 from cluster._world.shown_states import STATE, difference_of
 from tests.cluster.experiments.report.runs import store_run
@@ -75,6 +75,34 @@ def test_an_overwritten_and_a_removed_item_keep_what_they_were():
     found = [(index, new and new["text"], fresh, was and was["text"]) for index, new, fresh, was in row["cells"]]
     assert found == [(1, "[1, x]", False, None), (2, "[2, w]", True, "[1, y]"), (3, None, True, "[1, z]")]
     assert (row["commit"], len(hosts.shown["a-0"]["fields"])) == (1, 1)
+
+
+def struck(hosts):
+    cells = hosts.field("a-0", "log")["cells"]
+    return {index: (was["text"], "committed" in was) for index, _, _, was in cells if was}
+
+
+def test_a_struck_item_outlasts_later_changes_and_one_that_was_committed_before_a_restart_says_so():
+    hosts = Hosts()
+    hosts.show("a-0", log=["a", "b", "c"], commit=2)
+    hosts.show("a-0", commit=0)
+    hosts.show("a-0", log=["a"])
+    hosts.show("a-0", log=["a", "d"], commit=2)
+    assert hosts.field("a-0", "log")["hasCommitted"]
+    hosts.show("a-0", log=["a", "d", "e", *range(100)])
+    assert struck(hosts) == {2: ("b", True), 3: ("c", False)}
+    hosts.views.take((STRUCK_SECONDS + 1, 0, "a-0", 1, STATE, {"set": {"term": 2}}))
+    assert struck(hosts) == {2: ("b", True)}
+
+
+def test_an_item_that_returns_or_is_compacted_or_is_committed_only_in_its_successor_is_no_lost_commit():
+    hosts = Hosts()
+    hosts.show("a-0", log=["a", "b", "c"], commit=2)
+    hosts.show("a-0", log=["a", "b", "d"], commit=3)
+    assert struck(hosts) == {3: ("c", False)}
+    for log in ([], ["a", "b", "d"], [None, "b", "d"], [None, "b", "d", "e"]):
+        hosts.show("a-0", log=log)
+    assert struck(hosts) == {}
 
 
 def test_long_logs_are_folded_around_their_first_disagreement_and_holes_disagree_with_nothing():
