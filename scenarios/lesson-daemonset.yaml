@@ -35,6 +35,14 @@ timeline:
 - heal:
 - await: node worker-1 is Ready
 - wait: 2s
-- say: worker-1 has got its pod as soon as it was Ready. A DaemonSet follows the nodes, and has no number of pods of its own.
+- say:
+    text: worker-1 is Ready again, and has got its pod. Now a new node, worker-3, will join the cluster. The DaemonSet is not edited. How many pods will log-agent have then?
+    ask: [Still three, Four]
+    answer: Four
+- wait: 100ms
+- join: 1
+- await: daemonset log-agent ready = 4
+- wait: 500ms
+- say: The new node worker-3 runs a fourth pod of log-agent, and the other three have stayed where they were. A DaemonSet follows the nodes, and has no number of pods of its own.
 checks:
 - faults-hit

@@ -26,10 +26,13 @@ choices:
 - {timeout: store-0, at: 400ms}
 - {delay: "raft.append messages from store-0 to store-1, store-2", at: 300ms, for: 500ms}
 - {delay: "raft.append messages from store-0 to store-3, store-4, store-5, store-6", at: 300ms, for: 900ms}
+# The refusal of store-2 and the leader's second try are each under way at a stop.
+- {delay: raft.append-reply 1 from store-2 to store-0, for: 100ms}
+- {delay: raft.append messages from store-0 to store-2, at: 870ms, for: 130ms}
 timeline:
 - at: 100ms
   say:
-    text: These are the logs of Figure 7 in the Raft paper. Each row is the log of one member. Each cell is an entry, with the term of the leader that made it.
+    text: These are the logs of Figure 7 in the Raft paper. store-0 has its top row, and store-1 is (a), store-2 (b), store-3 (c), store-4 (d), store-5 (e) and store-6 (f). Each cell is an entry, with the term of the leader that made it.
     show: [logs]
 - at: 200ms
   say:
@@ -39,12 +42,21 @@ timeline:
     answer: store-3 and store-4
 - at: 600ms
   say:
-    text: store-0 leads in term 8 with five votes, and has appended an empty entry, the no-op at index 11. What does it send to store-1 and store-2?
-    ask: [Only the no-op, All entries that they lack]
-    answer: All entries that they lack
-- at: 1s
+    text: store-0 leads in term 8 with five votes, and has appended an empty entry, the no-op at index 11. It sends the no-op to all followers, and says that it comes after an entry of term 6 at index 10. What will store-2 do?
+    ask: [Append it at index 5, Append it at index 11, Refuse it]
+    answer: Refuse it
+- at: 850ms
+  say:
+    text: store-2 has no entry at index 10, so it refuses. Its append-reply says rejected, with the hint that its log ends at index 4. What does the leader send next?
+    show: [map, logs, messages]
+    ask: [The no-op again, The entry at index 5, Its whole log]
+    answer: The entry at index 5
+- at: 950ms
+  say: The leader has backed up. Its new append to store-2 has prev_index 4, where both logs agree, and carries the entry at index 5. The later entries will follow one by one.
+- at: 1100ms
   say:
     text: store-1 and store-2 only lacked entries, and have got them. The other four followers have entries that the leader lacks. What becomes of those?
+    show: [map, logs]
     ask: [The leader takes them over, Only those of term 7 stay, They are all overwritten]
     answer: They are all overwritten
 - at: 2600ms

@@ -29,16 +29,20 @@ timeline:
 - poweroff: worker-1
 - wait: 1200ms
 - say:
-    text: worker-1 has lost power, but Kubernetes still calls it Ready. After a grace period it will be NotReady, and later its pod will be replaced. What becomes of the old pod?
-    ask: [It is gone, It stays Terminating, It moves to another node]
-    answer: It stays Terminating
+    text: worker-1 is off and its pod is gone, but the API knows neither, and still calls the node Ready. When the grace period ends, it will be NotReady. Is its pod replaced at that moment?
+    ask: [Yes, "No, only after a further wait"]
+    answer: No, only after a further wait
 - await: node worker-1 is NotReady
 - wait: 1s
+- say:
+    text: worker-1 is NotReady, and has the taint unreachable:NoExecute. Its pod has a toleration for that taint, but only for a while, and is evicted when the countdown ends. What will the API then say of this pod?
+    ask: [It is no longer listed, It is Terminating, It runs on another node]
+    answer: It is Terminating
 - await: pods app=web ready = 3
   within: 30s
 - wait: 500ms
 - say:
-    text: Another node runs a new pod. The old pod stays Terminating, because only its kubelet could confirm that it has stopped. Will a pod move back when worker-1 returns?
+    text: The toleration has run out, so the pod was evicted, and another node runs a new one. The old pod stays Terminating, because only its kubelet could confirm that it is gone. Will a pod move back when worker-1 returns?
     ask: [Yes, No]
     answer: No
 - wait: 100ms

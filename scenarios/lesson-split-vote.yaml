@@ -32,12 +32,14 @@ timeline:
     answer: Three
 - at: 600ms
   say:
-    text: It needs a majority of all five members. Both are candidates in term 2, and have voted for themselves. store-2 will hear from store-0 first, and store-3 from store-1. Which will lead?
+    text: It needs a majority of all five members. Both are candidates in term 2, have voted for themselves, and their requests for votes are under way. store-2 will hear from store-0 first, and store-3 from store-1. Which will lead?
+    show: [map, messages]
     ask: [store-0, store-1, Both, Neither]
     answer: Neither
 - at: 1100ms
   say:
     text: Each candidate has two votes, and no member votes twice in a term. How does the cluster get out of this?
+    show: [map]
     ask: [The lower number wins, A timeout begins a new term, It waits for store-4]
     answer: A timeout begins a new term
 - at: 1500ms

@@ -41,7 +41,7 @@ def holders(members):
 
 @pytest.mark.parametrize("rng", range(3))
 def test_figure_7(rng):
-    given, asking, elected, filled, repaired = stops("lesson-figure-7", rng)
+    given, asking, elected, refused, backed_up, filled, repaired = stops("lesson-figure-7", rng)
     assert asking == given
     figure = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"]
     assert (logs(given), leaders(given)) == (figure, {})
@@ -49,6 +49,7 @@ def test_figure_7(rng):
     assert logs(elected) == ["11144556668", *figure[1:]]
     assert elected[0]["log"][10] == {"term": 8, "entry": "no-op"}
     assert each(elected, "voted_for") == ["store-0"] * 3 + [None] * 2 + ["store-0"] * 2
+    assert logs(refused) == logs(backed_up) == ["11144556668"] * 2 + figure[2:]
     assert logs(filled) == ["11144556668"] * 3 + figure[3:]
     assert (logs(repaired), each(repaired, "commit")) == (["11144556668"] * 7, [11] * 7)
 

@@ -22,7 +22,7 @@ MOST_LETTERS, MOST_BYTES, MOST_INPUTS, MOST_FILES, MOST_SECONDS = 60_000, 300_00
 COMMAND, CLICK, FILE, INTERRUPT = "command", "click", "file", "interrupt"
 _LESSON = "lesson"
 """In the links of earlier releases, a lesson is an input."""
-_EARLIER_LESSONS = {"lesson-partition": "earlier-lesson-partition"}
+_EARLIER_LESSONS = {"lesson-partition": "earlier-lesson-partition", "lesson-daemonset": "earlier-lesson-daemonset"}
 CLICKS = ("strike", "heal", "clients", "time", "choose")
 """The operations of the page that reach the cluster."""
 _FILE_NAME = re.compile(r"[A-Za-z0-9][\w-]{0,50}\.(yaml|yml|json|py)", re.ASCII)

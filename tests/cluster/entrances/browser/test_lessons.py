@@ -1,5 +1,6 @@
 """Lessons on the page without a server. tests/scenarios/test_raft_lessons.py has the sentences of those on Raft."""
 
+import json
 import shutil
 from pathlib import Path
 
@@ -90,17 +91,52 @@ def test_the_lesson_on_a_lost_node_says_what_is_so(stops):
     state = next(states)
     assert (state["object/Node//worker-1"]["status"], state["host/kubelet-1"]["state"]) == ("Ready", "down")
     assert [(timer["name"], timer["about"]) for timer in having(state, "timer/")] == [("node-grace", "worker-1")]
-    pods = placed(next(states))
-    assert (len(pods), [word for node, word in pods if node == "worker-1"]) == (4, ["Terminating"])
+    state = next(states)
+    node, (timer,) = state["object/Node//worker-1"], having(state, "timer/")
+    (old,) = (pod for pod in having(state, "object/Pod/") if pod["node"] == "worker-1")
+    assert node["status"] == "NotReady"
+    assert "node.kubernetes.io/unreachable:NoExecute" in node["taints"]
+    assert (timer["name"], timer["about"]) == ("toleration", f"default/{old['name']}")
+    assert state["time"]["now"] < timer["due"]
+    assert (len(placed(state)), old["leaving"]) == (3, False)
+    state = next(states)
+    pods = placed(state)
+    assert (state["time"]["now"] > timer["due"], having(state, "timer/")) == (True, [])
+    assert state[f"object/Pod/default/{old['name']}"]["word"] == "Terminating"
+    assert [word for node, word in pods if node != "worker-1"] == ["Running"] * 3
     assert placed(next(states)) == [pod for pod in pods if pod[0] != "worker-1"]
 
 
 def test_the_lesson_on_a_daemonset_says_what_is_so(stops):
-    found = [
-        (state["object/Node//worker-1"]["status"], [node[-1] for node, _ in placed(state)])
-        for state in stops("lesson-daemonset")
-    ]
-    assert found == [("NotReady", []), ("NotReady", ["0", "2"]), ("Ready", ["0", "1", "2"])]
+    nodes, pods = [], []
+    for state in stops("lesson-daemonset"):
+        nodes.append({node["name"]: node["status"] for node in having(state, "object/Node/")})
+        pods.append({(pod["node"], pod["word"], pod["name"]) for pod in having(state, "object/Pod/")})
+    ready = {f"worker-{number}": "Ready" for number in range(3)}
+    assert nodes == [ready | {"worker-1": "NotReady"}] * 2 + [ready, ready | {"worker-3": "Ready"}]
+    assert ["".join(node[-1] for node, _, _ in sorted(each)) for each in pods] == ["", "02", "012", "0123"]
+    assert pods[1] < pods[2] < pods[3]
+    assert {word for _, word, _ in pods[3]} == {"Running"}
+
+
+def under_way(state):
+    return {(one["kind"], one["from"], one["to"]): json.loads(one["body"]) for one in state["steering"]["messages"]}
+
+
+def test_the_lesson_on_figure_7_stops_at_a_refusal_and_at_the_second_try(stops):
+    _, _, first, refusal, second, _, _ = map(under_way, stops("lesson-figure-7"))
+    assert sorted(first) == [("raft.append", "store-0", f"store-{number}") for number in range(1, 7)]
+    assert {(body["prev_index"], body["prev_term"]) for body in first.values()} == {(10, 6)}
+    reply = refusal["raft.append-reply", "store-2", "store-0"]
+    assert (reply["rejected"], reply["index"], reply["hint_index"]) == (True, 10, 4)
+    append = second["raft.append", "store-0", "store-2"]
+    assert (append["prev_index"], [entry["term"] for entry in append["entries"]]) == (4, [4])
+
+
+def test_the_lesson_on_a_split_vote_stops_while_the_requests_are_under_way(tab, stops):
+    _, asking, _, _ = map(under_way, stops("lesson-split-vote"))
+    assert sorted(asking) == [("raft.vote", f"store-{one}", f"store-{other}") for one in (0, 1) for other in (2, 3)]
+    assert "messages" in play_of(tab)["said"][1]["show"]
 
 
 def outcomes(side):
