@@ -17,8 +17,15 @@ from tests.proc.transcripts import clone_in, steps_of
 pytestmark = pytest.mark.proc
 
 STEERING = "import('./assets/model.js').then(({model}) => model.live.steering)"
+CROSSES = "document.querySelector('.map canvas').dataset.lost - 0"
 GUIDE = "docs/guides/steering.md"
 FIGURE_8 = ("paper=true", "heartbeat=1s", "election=10s", "commitOwnTerm=false")
+POD = {
+    "apiVersion": "v1",
+    "kind": "Pod",
+    "metadata": {"name": "fresh"},
+    "spec": {"containers": [{"name": "main", "image": "nginx"}]},
+}
 ECHO = f"""
 import asyncio
 
@@ -109,6 +116,7 @@ def play_figure_8(lecturer):
         lecturer.message("append", a, follower)
         lecturer.message("append-reply", follower, a)
     lecturer.tab.sees("#chosen-requests", "acknowledged")
+    lecturer.tab.sees("#sentence", "commit")
     committed = lecturer.tab.ask(ROWS)
     lecturer.message("append", a, c, "loss")
     lecturer.message("vote", a, e)
@@ -126,6 +134,10 @@ def test_figure_8_takes_at_most_25_clicks(tab, tmp_path):
         assert sum(row.startswith("1 1") for row in committed) == 3
         lecturer.click(".keys button:first-of-type")
         tab.until(f"{ROWS}.filter((row) => row.startsWith('1 2')).length === 5")
+        tab.until(f"{ROWS}.every((row) => row.startsWith('1 2 4'))")
+        tab.sees(".state-cell.was-committed s", "1 x=1")
+        tab.sees(".state-legend", "committed, then overwritten")
+        tab.sees("#chosen-requests", "acknowledged, but in no log any more")
         assert lecturer.clicks <= 25
         assert_fits(tab)
 
@@ -170,6 +182,46 @@ def test_a_cut_is_a_fault_a_read_is_stale_and_each_click_is_undone_without_a_bla
         lecturer.key("u")
         tab.until("!document.querySelector('#faults') && document.querySelector('.map-tray')")
         tab.sees("#clients", "Stop clients")
+
+
+def test_an_old_leader_gives_a_stale_read_and_its_write_is_overwritten(tab, tmp_path):
+    with store_alone(tmp_path, 3, "paper=true") as shell, serving(shell) as ui:
+        shell.run("time", "step", "2s")
+        open_projector(tab, ui)
+        lecturer = Lecturer(tab)
+        old, new, _ = lecturer.leader_and_others()
+        assert " gets " not in tab.ask("document.querySelector('#sentence').textContent")
+        lecturer.click("#hold-all")
+        lecturer.host(old, "isolate")
+        lecturer.host(old, "write")
+        tab.until(f"{CROSSES} === 2")
+        for does, crosses in (("timeout", 1), ("write", 0)):
+            lecturer.host(new, does)
+            tab.until(f"{CROSSES} === {crosses}")
+            while tab.ask(STEERING)["messages"]:
+                lecturer.click("#deliver-all")
+        tab.sees("#sentence", "commit")
+        lecturer.host(old, "more")
+        assert not tab.ask("!!document.querySelector('dialog #isolate')")
+        lecturer.click(".request-form [value=stale]")
+        tab.sees("#sentence", f"Read x through {old}: has no value, which is stale")
+        lecturer.host(old, "heal")
+        lecturer.host(new, "timeout")
+        for _ in range(5):
+            lecturer.key("m")
+        tab.sees(".state-cell.overwritten:not(.was-committed) s", "x=1")
+
+
+def test_a_new_pod_is_marked_for_a_while(tab, tmp_path):
+    with simulated(tmp_path, "--workers", "2") as shell, serving(shell) as ui:
+        shell.run("time", "step", "20s")
+        open_projector(tab, ui)
+        (tmp_path / "pod.json").write_text(json.dumps(POD))
+        shell.run("apply", "-f", str(tmp_path / "pod.json"))
+        shell.run("time", "step", "2s")
+        tab.sees(".map-machine .map-name.is-new", "fresh")
+        shell.run("time", "step", "10s")
+        tab.until("!document.querySelector('.map .is-new')")
 
 
 def test_messages_of_own_hosts_wait_on_the_map_stay_text_and_are_stepped_both_ways(tab, tmp_path):

@@ -394,6 +394,7 @@ class Connection:
     def _draw(self, now: float) -> None:
         self._take_records(now)
         self._picture.put("clients", bool(self.clients.wanted))
+        self._picture.put("timeOrigin", self.world.time_origin)
         self._publish(now)
 
     async def follow(self, number: int) -> dict[str, Any]:

@@ -35,8 +35,8 @@ class Flights:
             elif event == DELIVER:
                 self._update((peer, host, kind, record[8]), arrived=time)
             else:  # the sender or the receiver has dropped it
-                self._update((host, peer, kind, record[7]), lost=True)
-                self._update((peer, host, kind, record[7]), lost=True)
+                self._update((host, peer, kind, record[7]), lost=True, lostAt=time)
+                self._update((peer, host, kind, record[7]), lost=True, lostAt=time)
         kept = [pair for pair in self._flights.items() if pair[1]["sent"] >= since]
         self._flights = dict(kept[-_MOST:])
         return list(self._flights.values())

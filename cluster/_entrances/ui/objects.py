@@ -17,6 +17,7 @@ from cluster._kubernetes.api.meta import (
     name_of,
     namespace_of,
     owners_of,
+    parse_time,
     uid_of,
 )
 from cluster._kubernetes.api.placeholders import marked_status, placeholder_images
@@ -44,6 +45,8 @@ def summary(kind: str, obj: Object) -> dict[str, Any]:
     found: dict[str, Any] = {"kind": kind, "namespace": namespace_of(obj), "name": name_of(obj), "tone": "ok"}
     if owner:
         found["owner"] = f"{owner['kind']}/{namespace_of(obj)}/{owner['name']}"
+    if kind in ("Pod", "Node") and (created := obj["metadata"].get("creationTimestamp")):
+        found["created"] = parse_time(created)
     if kind == "Pod":
         return found | _pod(obj, spec, status)
     if kind == "Node":

@@ -1,4 +1,4 @@
-"""The user's choices as the page shows them: those in force as faults, and the reads whose answers were stale."""
+"""The user's choices as the page shows them: those in force as faults, stale reads, and the writes that they missed."""
 
 from __future__ import annotations
 
@@ -25,8 +25,13 @@ def shown(answer: Row, choosing: Choosing, *, is_slow: bool) -> dict[str, Any]:
         count = answer["count"] - len(answer["messages"]) + len(held)
         answer = {**answer, "messages": held, "count": count, "arrived": None}
     found, stale = choosing.shown(answer), stale_reads(answer["requests"])
+    missed = missed_writes(answer["requests"])
+    requests = [
+        each | {"isWrite": _is_write(row), "isStale": row["number"] in stale, "isMissed": row["number"] in missed}
+        for each, row in zip(found["requests"], answer["requests"], strict=True)
+    ]
     return found | {
-        "requests": [each | {"isStale": each["number"] in stale} for each in found["requests"]],
+        "requests": requests,
         "holdsAll": any(Choice.from_row(each["choice"]).holds_all for each in answer["inForce"]),
         "isSlow": is_slow,
     }
@@ -59,6 +64,21 @@ def stale_reads(requests: Sequence[Row]) -> set[int]:
         elif ledger.is_stale(begun[index], value, 0) and not _may_be_written_again(row, requests):
             stale.add(row["number"])
     return stale
+
+
+def missed_writes(requests: Sequence[Row]) -> set[int]:
+    """Returns the numbers of the acknowledged writes that a later read has missed, though it allowed no stale answer.
+
+    Such a write need not be lost, since the read may be what is wrong."""
+    stale, missed = stale_reads(requests), set[int]()
+    writes = list(filter(_is_write, requests))
+    for read in (row for row in requests if row["number"] in stale):
+        if Choice.from_row(read["choice"]).may_be_stale:
+            continue
+        sources = [row for row in writes if _key_and_value(row) == _key_and_value(read)]
+        others = (row for row in writes if row not in sources)
+        missed.update(row["number"] for row in others if stale_reads([*sources, row, read]))
+    return missed
 
 
 def _may_be_written_again(read: Row, requests: Sequence[Row]) -> bool:

@@ -22,6 +22,11 @@ const isAdded = (host) => Boolean(shown()[`host/${host}`]?.added);
 export const comesFirst = (message) =>
   !hasApi() || message.kind.startsWith("raft.") || isAdded(message.from) || isAdded(message.to) || isFollowed(message);
 
+/** Returns whether a moment belongs to the latest click or step, or is later still. */
+export const isSinceLatestClick = (time) =>
+  !steering() ||
+  (time >= (steering().chosen?.time ?? 0) && (time > model.steppedFrom || model.steppedFrom > steering().now));
+
 export const shortKind = (kind) => kind.replace(/^raft\./, "");
 
 let queue = Promise.resolve();
@@ -50,7 +55,10 @@ function inTurn(work) {
   return queue;
 }
 
-const askToChoose = (text) => ask("choose", { text, on: true });
+function askToChoose(text) {
+  update({ isByMessage: text.startsWith("deliver:") });
+  return ask("choose", { text, on: true });
+}
 
 /** @param {string | (() => string)} choice  A function is called when the click has its turn. */
 export function makeChoice(choice) {
@@ -66,7 +74,8 @@ export function step(direction, by) {
     const waits = steering()?.holdsAll && messages.length > 0 && messages.every(({ held }) => held);
     if (direction === "step" && by === "message" && waits)
       return askToChoose(`deliver: ${(messages.find(comesFirst) ?? messages[0]).name}`);
-    update({ isStepping: true });
+    const steppedFrom = direction === "step" ? (steering()?.now ?? 0) : 0;
+    update({ isStepping: true, isByMessage: by === "message", steppedFrom });
     return ask("time", { id: direction, text: by }).finally(() => update({ isStepping: false }));
   });
 }
@@ -75,6 +84,7 @@ export function step(direction, by) {
 export async function heal(id) {
   const hadChoices = steering()?.inForce.length > 0;
   await whenDone();
+  update({ isByMessage: false });
   if ((await act("heal", { id })) && hadChoices) await ask("time", { id: "react" }).catch(() => null);
 }
 

@@ -7,6 +7,7 @@ import { Command, Text, exactClock, html } from "./parts.js";
 export const SPEEDS = ["0.001", "0.01", "0.1", "1", "10", "60", "max"];
 
 export async function control(id, text = "") {
+  update({ isByMessage: false, steppedFrom: 0 });
   const result = await act("time", { id, text, name: model.name });
   if (result && id !== "compare") toPresent();
   return result;

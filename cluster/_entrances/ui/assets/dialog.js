@@ -2,7 +2,7 @@
 
 import { Component } from "./preact.min.js";
 import { Comparison } from "./cluster_time.js";
-import { HostChoices } from "./host_choices.js";
+import { HostChoices, offersReconnect } from "./host_choices.js";
 import { cardName, mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
 import { titleOf } from "./federation.js";
 import { Messages } from "./messages.js";
@@ -68,7 +68,7 @@ function MachineActions({ machine: id, inside }) {
   const member = (machine.role || machine.own) && machine.processes[0].name;
   return html`<${HostChoices} machine=${machine} /><${Lasting} />
     <div class="choices">
-      <${Choice} id="isolate" title="Cut off" fault=${{ isolate: id }}>It runs on, but reaches no other machine.<//>
+      ${!offersReconnect(machine) && html`<${Choice} id="isolate" title="Cut off" fault=${{ isolate: id }}>It runs on, but reaches no other machine.<//>`}
       ${machine.zone && html`<${Choice} id="isolate-zone" title="Cut zone ${machine.zone} off" fault=${{ isolate: zone }}>Its nodes reach only each other.<//>`}
       ${machine.off || shown().cluster?.gym ? html`<${Choice} title="Power on" entry=${{ poweron: id }}>It boots with its disks.<//>`
         : html`<${Choice} id="poweroff" title="Power off" fault=${{ poweroff: id }}>${machine.own ? "Its host ends at once." : "Its processes and containers end at once."}<//>`}

@@ -37,16 +37,21 @@ const Power = ({ host }) =>
     ? html`<${Choice} does="kill" host=${host} title="${host} crashes, and keeps its disk">Crash<//>`
     : html`<${Choice} does="start" host=${host} title="${host} runs again">Start<//>`;
 
+const isCutByFault = (machine) =>
+  shown().clients &&
+  shown()
+    .sides?.slice(0, -1)
+    .some(({ machines }) => machines.includes(machine));
+
+/** Returns whether the choices of a machine's hosts have the button Reconnect. */
+export const offersReconnect = (machine) =>
+  mayChoose() && hostsOn(machine).some((host) => steering().hosts[host].isCutOff || isCutByFault(machine.name));
+
 function Connection({ host }) {
   if (steering().hosts[host].isCutOff)
     return html`<${Choice} does="heal" host=${host} title="Ends the cut of ${host}">Reconnect<//>`;
   const { machine } = shown()[`host/${host}`];
-  const isCutByFault =
-    shown().clients &&
-    shown()
-      .sides?.slice(0, -1)
-      .some(({ machines }) => machines.includes(machine));
-  return isCutByFault
+  return isCutByFault(machine)
     ? html`<button data-does="heal" data-host=${host} title="Heals all faults" onClick=${() => heal()}>Reconnect</button>`
     : html`<button data-does="isolate" data-host=${host} title="No message gets to or from its machine" disabled=${!mayChoose()}
         onClick=${() => cutOff(host)}>Cut off</button>`;

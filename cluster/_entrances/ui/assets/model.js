@@ -12,6 +12,8 @@ export const model = {
   request: 0, // the number of the read or write that the user follows (chosen_requests.js)
   showsAllMessages: false,
   isStepping: false,
+  isByMessage: false, // whether the latest click was a step by message or a delivery
+  steppedFrom: 0, // the time at which the latest step forwards began
   lasting: "30s",
   notice: null,
   lost: "",

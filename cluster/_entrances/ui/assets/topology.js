@@ -1,7 +1,7 @@
 // Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
 
 import { Component } from "./preact.min.js";
-import { steering } from "./choices.js";
+import { isSinceLatestClick, steering } from "./choices.js";
 import { all, byName, cardName, hasApi, model, now, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
 import { hasTables, shownHosts } from "./states.js";
@@ -14,6 +14,7 @@ const MOST_MACHINES = 40;
 const FEW_OWN = 6; // of more machines of the user's hosts, a link that carries nothing has no button
 const WORST_FIRST = ["cut", "partly cut", "lossy", "slow", "faulty"];
 const SHADES = 6;
+const NEW_SECONDS = 10; // for so long, a new node or pod is marked
 const AROUND_THE_MAP = 296; // pixels: header, a headline of two lines, the card's head, a notice and the slider
 const PHONE = matchMedia("(max-width: 700px)");
 const CALM = matchMedia("(prefers-reduced-motion: reduce)");
@@ -85,8 +86,11 @@ export function labelled(one) {
 }
 
 function furnish(drawn, state = shown()) {
-  const nodes = new Map(all("object/Node//", state));
-  const pods = all("object/Pod/", state).map(([key, pod]) => ({ ...pod, key }));
+  const isNew = ({ created }) => now() + whole().timeOrigin - created < NEW_SECONDS;
+  const known = all("object/Node//", state);
+  const hasOldNode = known.some(([, node]) => !isNew(node)); // in a new cluster, no node is news
+  const nodes = new Map(known.map(([name, node]) => [name, { ...node, isNew: hasOldNode && isNew(node) }]));
+  const pods = all("object/Pod/", state).map(([key, pod]) => ({ ...pod, key, isNew: isNew(pod) }));
   const timers = all("timer/", state).map(([, timer]) => ({ ...timer, machine: state[`host/${timer.host}`]?.machine }));
   const cut = (a, b) => state.links?.[`${a} ${b}`] === "cut";
   return MapModel.furnish(drawn, { time: now(), nodes, pods, timers, cut, concealed: state.cluster?.gym });
@@ -122,6 +126,7 @@ export class LiveMap extends Component {
     for (const one of links) one.plain = own.size > FEW_OWN && own.has(one.a) && !one.label;
     drawn.sort((one, other) => byName(one.zone || "", other.zone || "")); // the nodes of a zone stand together
     links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
+    this.base.classList.toggle("plain-links", !counts); // a dot on a link would pass for a message
     this.map.tray = this.props.tray;
     this.map.strict = Boolean(this.props.fills) && !PHONE.matches;
     this.map.room = this.map.strict ? this.base.parentElement.clientHeight : innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0)
@@ -156,7 +161,7 @@ export class LiveMap extends Component {
     const speed = this.moving ? Number(this.time.speed) || 0 : 0;
     const time = now() + speed * Math.min(0.2, (performance.now() - this.timeCameAt) / 1000);
     const found = shown().flights.map((flight) => ({ ...flight, share: MapModel.share(flight, time, speed * MapModel.TRAVEL) }));
-    return found.filter(({ share }) => share !== null);
+    return found.filter(({ share, lost, lostAt }) => share !== null && (!lost || isSinceLatestClick(lostAt)));
   }
 
   dots(links) {

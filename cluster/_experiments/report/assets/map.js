@@ -284,5 +284,6 @@ class ClusterMap {
       context.fillText(text, ...spot);
     }
     this.canvas.dataset.kinds = dots.map(({ kind }) => kind).join(" ");
+    this.canvas.dataset.lost = dots.filter(({ lost }) => lost).length;
   }
 }

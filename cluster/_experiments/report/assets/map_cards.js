@@ -32,7 +32,7 @@ const MapCards = {
     card.title = states.map((host) => StateDrawing.describe(host)).join("\n\n");
     card.replaceChildren();
     const head = this.add(card, "span", "map-head");
-    this.add(head, "b", "", sole || machine.title || machine.name);
+    this.add(head, "b", machine.node?.isNew ? "is-new" : "", sole || machine.title || machine.name);
     const note = (sole && states[0]?.halted) || machine.note;
     if (machine.node) this.belief(head, machine.node);
     else if (note) this.add(head, "span", "map-note", note);
@@ -87,16 +87,16 @@ const MapCards = {
     const row = this.add(parent, "span", `map-pod is-${pod.state}${pod.truth === "gone" ? " is-gone" : ""}`);
     row.dataset.pod = pod.key;
     this.shape(row, pod, pod.truth === "gone" ? "gone" : pod.state);
-    this.add(row, "span", "map-name", pod.name);
+    this.add(row, "span", `map-name${pod.isNew ? " is-new" : ""}`, pod.name);
     if (pod.state !== "ready" || pod.truth) this.add(row, "span", "map-word", pod.word);
     if (pod.truth) this.add(row, "span", "map-truth", pod.truth);
   },
 
-  // Those that do not fit are shown as shapes. Pods in trouble get the rows first.
+  // Those that do not fit are shown as shapes. New pods and those in trouble get the rows first.
   pods(parent, { pods, lacks }, rows) {
     const rowsOf = (pod) => (pod.timer ? 2 : 1);
     const needed = pods.reduce((sum, pod) => sum + rowsOf(pod), lacks.length);
-    const isCalm = (pod) => pod.state === "ready" && !pod.timer;
+    const isCalm = (pod) => pod.state === "ready" && !pod.timer && !pod.isNew;
     const ranked = needed <= rows ? pods : [...pods].sort((a, b) => isCalm(a) - isCalm(b) || (a.timer?.left ?? 1e9) - (b.timer?.left ?? 1e9));
     let [left, shown] = [needed <= rows ? rows : rows - 1, 0];
     for (const pod of ranked) {

@@ -1,7 +1,7 @@
 // What the map says about a moment: each node's pods, the timers that run out, and where the API is wrong. The report and
 // the live page each give it their facts, and it decides the rest for both. It computes only; map_cards.js draws.
 //
-// node:  {ready, off, taints, why}    pod: {key, node, word, ready, leaving, phase, workload, runs}    (map_data.py)
+// node:  {ready, off, taints, why, isNew}    pod: {key, node, word, ready, leaving, phase, workload, runs, isNew}    (map_data.py)
 // timer: {host, machine, name, about, due, all, votes, voters}
 
 const MapModel = {
@@ -69,23 +69,23 @@ const MapModel = {
   },
 
   // `why` is the reason that the node's own kubelet gives for not being ready. The API is then not mistaken.
-  node({ ready, off, taints, why }, truth) {
+  node({ ready, off, taints, why, isNew }, truth) {
     const isReady = ready === "True";
     const belief = (isReady ? "Ready" : "NotReady") + (off ? ", cordoned" : "");
     const evicting = taints.filter((taint) => taint.endsWith(":NoExecute")).map((taint) => taint.replace(/^.*\//, ""));
     const isOwnWord = ready === "False" && truth === "up";
     const differs = Boolean(truth) && !isOwnWord && isReady !== (truth === "up");
-    return { belief, isReady, truth: (isReady && truth === "up") || isOwnWord ? "" : truth, differs, taints: evicting, why: ready === "False" ? why : "" };
+    return { belief, isNew, isReady, truth: (isReady && truth === "up") || isOwnWord ? "" : truth, differs, taints: evicting, why: ready === "False" ? why : "" };
   },
 
   pod(pod, workloads, machine, timer) {
-    const { key, word, ready, leaving, phase } = pod;
+    const { key, word, ready, leaving, phase, isNew } = pod;
     const { shape = "ring", colour = 8, kind, name: owner } = workloads.get(this.workloadOf(pod)) || {};
     const whole = key.slice(key.indexOf("/") + 1);
     const name = kind === "Deployment" && whole.startsWith(`${owner}-`) ? `${owner}-${whole.split("-").at(-1)}` : whole;
     const hasEnded = phase === "Succeeded" || phase === "Failed";
     const state = leaving ? "leaving" : hasEnded ? "ended" : ready ? "ready" : "waiting";
-    return { key, name, shape, colour, state, timer, word: word === "Running" && !ready ? "not ready" : word, truth: this.podTruth(pod, machine) };
+    return { key, name, shape, colour, state, timer, isNew, word: word === "Running" && !ready ? "not ready" : word, truth: this.podTruth(pod, machine) };
   },
 
   // A kubelet that reaches no apiserver cannot report its containers. `runs` is known only where their records are.

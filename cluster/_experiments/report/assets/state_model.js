@@ -8,11 +8,16 @@ const StateModel = {
   COLOURS: 7,
   MOST_ROWS: 12,
   MARK_SECONDS: 2,
+  STILL_MARK_SECONDS: 5,
+  ONE_STEP: 0.0035, // seconds within which the changes of several hosts count as one
 
-  // A change is marked for a while. The latest of all stays marked for as long as the time stands still.
+  // A change is marked for a while. If the time stands still, only the latest changes of all hosts are.
   withMarks(hosts, now, isStopped) {
     const latest = Math.max(...hosts.map(({ view }) => view.time));
-    const marks = ({ time }) => now - time < this.MARK_SECONDS || (isStopped && time === latest);
+    const marks = ({ time }) =>
+      isStopped
+        ? latest - time < this.ONE_STEP && now - time < this.STILL_MARK_SECONDS
+        : now - time < this.MARK_SECONDS;
     return hosts.map((host) => ({ ...host, marks: !host.halted && marks(host.view) }));
   },
 

@@ -38,6 +38,20 @@ def test_a_read_is_stale_only_if_its_value_had_certainly_been_overwritten(reques
     assert steering.stale_reads(numbered) == ({len(requests)} if is_stale else set())
 
 
+@pytest.mark.parametrize(
+    ("requests", "missed"),
+    [
+        ([write("x=1", 0, 1), write("y=1", 2, 3), read(None, 4)], {1}),
+        ([write("x=1", 0, 1), write("x=2", 2, 3), write("x=3", 4, 5), read(2, 6), write("x=4", 8, 9)], {3}),
+        ([write("x=1", 0, 1), write("x=2", 2, 3), read(2, 4)], set()),
+        ([write("x=1", 0, 1, "unknown"), read(None, 4)], set()),
+        ([write("x=1", 0, 1), read(None, 4) | {"choice": row_of("read", request="x", may_be_stale=True)}], set()),
+    ],
+)
+def test_a_write_is_missed_only_by_a_later_read_that_had_to_see_it(requests, missed):
+    assert steering.missed_writes([each | {"number": number} for number, each in enumerate(requests, 1)]) == missed
+
+
 def test_a_chosen_cut_makes_sides_and_holding_all_is_no_fault():
     machine_of = {f"store-{n}": f"master-{n}" for n in range(3)}
     chosen = (row_of("hold", messages=Messages()), row_of("isolate", hosts=("store-1",)))
