@@ -85,12 +85,18 @@ export function labelled(one) {
   return { ...one, towards, label: effect || (rate ? `${rate}/s` : ""), title: `${cardName(a)} and ${cardName(b)}, ${state}` };
 }
 
+// Marks the objects that were created last. Their times are whole seconds, so neighbouring ones count as one.
+function withNewest(objects) {
+  const latest = objects.reduce((most, [, { created = 0 }]) => Math.max(most, created), 0);
+  const isRecent = now() + whole().timeOrigin - latest < NEW_SECONDS;
+  return objects.map(([key, object]) => [key, { ...object, isNew: isRecent && latest - object.created <= 1 }]);
+}
+
 function furnish(drawn, state = shown()) {
-  const isNew = ({ created }) => now() + whole().timeOrigin - created < NEW_SECONDS;
-  const known = all("object/Node//", state);
-  const hasOldNode = known.some(([, node]) => !isNew(node)); // in a new cluster, no node is news
-  const nodes = new Map(known.map(([name, node]) => [name, { ...node, isNew: hasOldNode && isNew(node) }]));
-  const pods = all("object/Pod/", state).map(([key, pod]) => ({ ...pod, key, isNew: isNew(pod) }));
+  const known = withNewest(all("object/Node//", state));
+  const hasOldNode = known.some(([, node]) => !node.isNew); // in a new cluster, no node is news
+  const nodes = new Map(known.map(([name, node]) => [name, { ...node, isNew: hasOldNode && node.isNew }]));
+  const pods = withNewest(all("object/Pod/", state)).map(([key, pod]) => ({ ...pod, key }));
   const timers = all("timer/", state).map(([, timer]) => ({ ...timer, machine: state[`host/${timer.host}`]?.machine }));
   const cut = (a, b) => state.links?.[`${a} ${b}`] === "cut";
   return MapModel.furnish(drawn, { time: now(), nodes, pods, timers, cut, concealed: state.cluster?.gym });
