@@ -419,11 +419,8 @@ class TimeControl:
             if prospect["play"] is not None:
                 _, begun = next(input_log.with_operation(self._where / INPUTS, input_log.PLAY))
                 return played_text(name, begun.message, prospect["play"], choices, actions, state.time, folder)
-            leader = (
-                store_leader_at(self._where, min(times))
-                if (times := [each.since for each in (*actions, *made)])
-                else ""
-            )
+            times = [each.since for each in actions] + [each.since for each in made]
+            leader = store_leader_at(self._where, min(times)) if times else ""
             spec = first_spec(self._where)
         if not spec.only:
             actions = sorted([*actions, *as_actions(made, list(prospect["hosts"]))], key=lambda each: each.since)
