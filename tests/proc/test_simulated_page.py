@@ -3,6 +3,7 @@
 import pytest
 
 from cluster._experiments.scenario import files
+from cluster._library.simulation.files import seconds_text
 from tests.proc.harness import PATIENCE, until
 from tests.proc.test_simulated_cluster import WEB, now, simulated
 from tests.proc.test_ui import Tab, serving
@@ -34,7 +35,7 @@ def test_a_cut_is_stepped_taken_back_and_compared(tmp_path):
         assert began < now(shell) < began + 2
         assert ui.broken()  # going back has ended the page's connection, and not its fault
         tab.press("#time-undo")
-        tab.sees("#time-now", f"{began:.3f} s")
+        tab.sees("#time-now", seconds_text(began))
         assert not ui.broken()
         tab.until("!document.querySelector('#events').textContent.includes('isolate')")
         tab.until("document.querySelectorAll('#events .tag-election').length === 1")

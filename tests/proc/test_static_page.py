@@ -11,6 +11,7 @@ from cluster._base.listing import matching
 from cluster._entrances.browser.moments import Moment, link_of, read_link
 from cluster._experiments.execution.source import version
 from cluster._experiments.scenario.parse_context import SHIPPED
+from cluster._library.simulation.files import seconds_text
 from tests.cluster.entrances.browser import commands, stories
 from tests.cluster.entrances.browser.tab import opened
 from tests.cluster.library.simulation.test_rehearsal import write_finding
@@ -151,7 +152,7 @@ def test_a_link_from_cpython_leads_to_the_same_journal(tab, tmp_path, story):
     with opened(tmp_path, version()) as author:
         link = stories.play(author, story)
     tab.ask(f"location.hash = '{link}'")
-    tab.sees("#time-now", f"{read_link(link).time:.3f} s")
+    tab.sees("#time-now", seconds_text(read_link(link).time))
     tab.until("!document.querySelector('#progress')")
     enter(tab, "time show")
     tab.sees("#transcript", f"digest {read_link(link).digest}")

@@ -177,6 +177,8 @@ class Live:
     def connection(self) -> Connection:
         if self._connection is None:
             raise UsageError(self.picture.values.get("problem") or f"no page shows cluster {self.name}")
+        if self._timeline and not self._connection.world.is_connected():  # its tasks may take a second to notice
+            raise UsageError("the page connects to the cluster again", remedy="try again in a moment")
         return self._connection
 
     def in_cluster_time(self, *, drives: bool = True) -> AbstractContextManager[None]:

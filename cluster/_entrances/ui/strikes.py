@@ -85,6 +85,7 @@ class Strikes:
 
     async def strike(self, step: Step, click: Click) -> ActionResult:
         async with self._lock_for(ACTIONS[step.action]):
+            click.time = self._world.time()  # a stopped cluster may have moved while this waited for the lock
             result = await self._injector.act(step, new_random())
             if result.undo is not None:
                 self.active[f"click-{next(self._numbers)}"] = Strike(
