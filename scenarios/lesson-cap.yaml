@@ -14,7 +14,7 @@ timeline:
     show: [map, sides]
 - wait: 2s
 - say:
-    text: All clients read the newest value. Now the network will be cut, and leave store-2 alone. What will a read get there?
+    text: All clients read the newest value. Now the network will be cut, and leave store-2 alone. What will a read get there that must not be stale?
     ask: [The newest value, An old value, No value]
     answer: No value
 - wait: 10ms

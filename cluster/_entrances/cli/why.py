@@ -17,6 +17,7 @@ from cluster._experiments.why.explainer import NO_REASONS
 from cluster._experiments.why.suggestions import Suggestion, suggestions
 from cluster._library.connection.session import folder
 from cluster._library.explanation.why import ask, evidence_in_folder, evidence_in_run, time_in
+from cluster._library.simulation.files import is_simulated
 from cluster._library.spec.option_names import cluster_option
 
 EXAMPLES = "pod/web-0, node/worker-1 or leader:store"
@@ -52,7 +53,8 @@ def why_command(
         raise UsageError("-n and -o mermaid need a subject", place="why", remedy=f"such as {EXAMPLES}")
     evidence = chosen_evidence(run, cluster)
     if not words:
-        _print_suggestions(evidence, None if at is None else time_in(evidence, at), output, is_run=bool(run))
+        time = None if at is None else time_in(evidence, at)
+        _print_suggestions(evidence, time, output, counts_seconds=bool(run) or is_simulated(folder(cluster or "dev")))
         return 0
     answer = ask(evidence, "/".join(words), namespace, at)
     if output == "json":
@@ -70,12 +72,12 @@ def chosen_evidence(run: str | None, cluster: str | None) -> Evidence:
     return evidence_in_run(run_directory.load(Path(run))[0], cluster or "")
 
 
-def _print_suggestions(evidence: Evidence, at: float | None, output: str, *, is_run: bool) -> None:
+def _print_suggestions(evidence: Evidence, at: float | None, output: str, *, counts_seconds: bool) -> None:
     found = suggestions(evidence, at)
     if output:
         print(json.dumps([each._asdict() for each in found], indent=4))
     elif found:
-        rows = [(printable(_words(each, is_run=is_run)), printable(each.headline)) for each in found]
+        rows = [(printable(_words(each, counts_seconds=counts_seconds)), printable(each.headline)) for each in found]
         print(render_table(("ASK WHY", "ANSWER"), rows))
     elif evidence.has_reasons:
         print(f"Nothing waits, and nothing has failed over. You can ask about any subject, such as {EXAMPLES}.")
@@ -83,12 +85,12 @@ def _print_suggestions(evidence: Evidence, at: float | None, output: str, *, is_
         print(NO_REASONS)
 
 
-def _words(suggestion: Suggestion, *, is_run: bool) -> str:
+def _words(suggestion: Suggestion, *, counts_seconds: bool) -> str:
     """Returns what to type after `why`."""
     if suggestion.at is None:
         return suggestion.subject
     at = math.ceil(suggestion.at * 1000) / 1000  # rounded down, it would lie before the event
-    if is_run:
+    if counts_seconds:
         return f"{suggestion.subject} --at {at:.3f}s"
     stamp = datetime.fromtimestamp(at, UTC).isoformat(timespec="milliseconds")
     return f"{suggestion.subject} --at {stamp.replace('+00:00', 'Z')}"

@@ -53,7 +53,7 @@ class Request:
             return "has no value" if self.value is None else f"is {brief_value(self.value)}"
         if self.outcome == FAIL:
             return f"refused: {self.remark}"
-        return f"outcome unknown: {self.remark}" if self.choice.action == WRITE else f"no value: {self.remark}"
+        return f"outcome unknown: {self.remark}"
 
     def __str__(self) -> str:
         return printable(f"{self.choice.action} {self.choice.request} through {self.choice.hosts[0]}: {self.answer}")

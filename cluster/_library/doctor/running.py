@@ -20,8 +20,7 @@ from cluster._base.printable import printable
 from cluster._kubernetes.topology import apiservers, members
 from cluster._library.connection.session import Session, hides_faults, suggest
 from cluster._library.doctor.finding import Finding, some
-from cluster._library.injection.fault_list import beside_hosts, label, orphans_in
-from cluster._world.choices import KILL, PAUSE, Choice
+from cluster._library.injection.fault_list import beside_hosts, choices_beside_hosts, label, orphans_in
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.link import NAME as _DATA_PATH
 from cluster._world.proc.supervisor.os_process import is_stopped
@@ -91,14 +90,15 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
     if names := list(map(label, others)):
         words = "heal --all" if any("parts" in fault for fault in others) else "heal"
         yield Finding("warning", "faults", f"in force: {some(names)}", suggest(where, words))
-    chosen = [Choice.from_row(each["choice"]) for each in status.get("choices", ())]
-    if names := [f"{each.action}: {each.subject}" for each in chosen if each.action not in (KILL, PAUSE)]:
-        yield Finding("warning", "faults", f"choices in force: {some(names)}", suggest(where, "heal --all"))
+    if names := choices_beside_hosts(status):
+        yield Finding("warning", "faults", f"in force: {some(names)}", suggest(where, "heal --all"))
 
 
 def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:
     """Yields the machines that are off and the hosts that are killed or paused, each with its remedy."""
     on = {host["machine"] for host in status["hosts"].values() if host["state"] != "dead"}
+    if "off" in status:  # the supervisor of an earlier release does not say it
+        on |= {host["machine"] for host in status["hosts"].values()} - set(status["off"])
     hosts = {name: host for name, host in status["hosts"].items() if host["machine"] in on}
     if off := sorted({host["machine"] for host in status["hosts"].values()} - on):
         targets = _as_targets(off, [host["machine"] for host in status["hosts"].values()])

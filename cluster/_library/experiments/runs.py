@@ -50,7 +50,7 @@ from cluster._library.connection.session import Session, hides_faults, load_spec
 from cluster._library.experiments.pod_network_choice import best_pod_network
 from cluster._library.experiments.requirements import check_requirements, with_own_images
 from cluster._library.experiments.results import Result
-from cluster._library.injection.fault_list import beside_hosts, label
+from cluster._library.injection.fault_list import beside_hosts, choices_beside_hosts, label
 from cluster._library.notices import notice, warn_of_secrets
 from cluster._library.simulation.files import is_simulated
 from cluster._world.proc.layout import Layout
@@ -246,7 +246,8 @@ async def on_cluster(
             await world.call("own", borrows=True)
             runner.context.custody = SharedCustody(world)
             if not runner.context.in_gym_round:
-                runner.context.earlier_faults = list(map(label, beside_hosts(await world.status())))
+                status = await world.status()
+                runner.context.earlier_faults = [*map(label, beside_hosts(status)), *choices_beside_hosts(status)]
         run = await carry_out(runner, drive)
         await world.call("leash", end="")
         return run

@@ -12,6 +12,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.scenario.actions import ACTIONS, ActionSpec
 from cluster._kubernetes.api.meta import name_of
 from cluster._library.connection.session import Session
+from cluster._world.choices import KILL, PAUSE, Choice
 from cluster._world.held_faults.listing import by_fault, faults_in
 
 if TYPE_CHECKING:
@@ -37,6 +38,12 @@ def beside_hosts(status: Mapping[str, Any]) -> list[Row]:
     """Returns one row for each fault that does not show as a host that is down or paused."""
     first_rows = (rows[0] | {"id": id} for id, rows in by_fault(faults_in(status)).items())
     return [row for row in first_rows if spec_of(row).holds not in ("down", "paused", "off")]
+
+
+def choices_beside_hosts(status: Mapping[str, Any]) -> list[str]:
+    """Returns the choices in force in a simulated cluster that do not show as a host that is down or paused."""
+    chosen = [Choice.from_row(each["choice"]) for each in status.get("choices", ())]
+    return [f"the choice `{each.action}: {each.subject}`" for each in chosen if each.action not in (KILL, PAUSE)]
 
 
 def label(row: Row) -> str:

@@ -1,6 +1,7 @@
 """Choices that are clicked on a stopped cluster: what they do, and that a link and a saved scenario repeat them."""
 
 import json
+import re
 from pathlib import Path
 from random import Random
 
@@ -263,6 +264,14 @@ def test_why_and_status_know_a_choice_as_a_fault(tab, text, words):
     assert words in answer, answer
     assert f"choose {text.format(follower)}" in answer, answer
     assert "choices in force: 1" in tab.typed("status")[1]
+
+
+def test_why_suggests_an_election_by_the_clusters_own_time(tab):
+    leader, *_ = with_leader(tab)
+    choose(tab, "heal: messages", f"kill: {leader}")
+    tab.ask("time", id="step", text="2s")
+    words = re.search(r"leader:store --at 2\.\d+s", tab.typed("why")[1])[0]
+    assert "leads the store" in tab.typed(f"why {words}")[1]
 
 
 def test_outcomes_are_compared_by_their_shown_states(tab):
