@@ -27,8 +27,6 @@ export const isSinceLatestClick = (time) =>
   !steering() ||
   (time >= (steering().chosen?.time ?? 0) && (time > model.steppedFrom || model.steppedFrom > steering().now));
 
-export const shortKind = (kind) => kind.replace(/^raft\./, "");
-
 let queue = Promise.resolve();
 
 /** Resolves when all clicks so far have been carried out. */

@@ -1,6 +1,6 @@
 // The sentence about what has just happened: a choice, a fault or an arrival, and the decision that it has led to.
 
-import { isSinceLatestClick, shortKind, steering } from "./choices.js";
+import { isSinceLatestClick, steering } from "./choices.js";
 import { all, model, now, shown } from "./model.js";
 import { html, sign } from "./parts.js";
 import { shownHosts } from "./states.js";
@@ -17,7 +17,7 @@ function ago(seconds) {
 }
 
 function arrival({ time, from, to, kind, brief }) {
-  const short = `${to} gets ${shortKind(kind)} from ${from}`;
+  const short = `${to} gets ${MapModel.kindInWords(kind)} from ${from}`;
   return { time, host: to, short, text: `${short}${brief && ` (${brief})`}` };
 }
 

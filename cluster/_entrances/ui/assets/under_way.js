@@ -1,9 +1,11 @@
 // The messages under way, each with what can be done to it: as a list, and as buttons on the map.
 
 import { Component } from "./preact.min.js";
-import { comesFirst, isFollowed, makeChoice, mayChoose, shortKind, steering, underWay } from "./choices.js";
+import { comesFirst, isFollowed, makeChoice, mayChoose, steering, underWay } from "./choices.js";
 import { model, shown, update } from "./model.js";
 import { Text, empty, html } from "./parts.js";
+
+const MOST_WITH_BRIEF = 5; // messages; a longer list has one line for each
 
 /** @type {[action: string, label: string, title: string][]} */
 const FATES = [
@@ -22,7 +24,7 @@ function listedMessages() {
 
 /** The name, the direction and the brief of a message, which opens to its whole body. */
 export const Message = ({ message: { name, kind, from, to, brief, body }, children }) => html`<details>
-  <summary title=${name}><span class="message-name"><b><bdi>${shortKind(kind)}</bdi></b> <bdi>${from} → ${to}</bdi> ${children}</span>
+  <summary title=${`${name}\n${brief}`.trim()}><span class="message-name"><b><bdi>${MapModel.kindInWords(kind)}</bdi></b> <bdi>${from} → ${to}</bdi> ${children}</span>
     <bdi class="message-brief">${brief || "\u00a0"}</bdi></summary>
   <${Text} label="Body of ${name}" text=${`${name}\n${body}`} />
 </details>`;
@@ -41,12 +43,20 @@ function Rows({ messages }) {
   const keys = messages.map(
     ({ name }, n) => `${name} ${messages.slice(0, n).filter((each) => each.name === name).length}`,
   );
-  return html`<ul class="messages">${messages.map((message, n) => html`<${Row} key=${keys[n]} message=${message} />`)}</ul>`;
+  return html`<ul class="messages ${messages.length > MOST_WITH_BRIEF ? "is-long" : ""}">
+    ${messages.map((message, n) => html`<${Row} key=${keys[n]} message=${message} />`)}</ul>`;
 }
 
 /** While the time runs, new messages would push the rows away from under the pointer. So they wait until it leaves. */
 class SteadyRows extends Component {
   newest = Infinity;
+  newestDrawn = Infinity;
+
+  // New messages come at the top, where a list that is scrolled would hide them.
+  componentDidUpdate() {
+    if (this.newest > this.newestDrawn) this.base.parentElement.scrollTop = 0;
+    this.newestDrawn = this.newest;
+  }
 
   render() {
     const { messages } = this.props;

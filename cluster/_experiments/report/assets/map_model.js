@@ -105,6 +105,11 @@ const MapModel = {
     return { ...timer, left, text, tally, share: all > 0 ? Math.min(1, left / all) : 0, rank: component ? 1 : 0 };
   },
 
+  // Raft's `vote` asks for a vote, so its bare name would be read as the opposite.
+  kindInWords(kind) {
+    return kind.replace(/^raft\.(pre-?)?vote$/, "$& request").replace(/^raft\./, "");
+  },
+
   // How far a message is on its way, or null if it is not to be seen. A flight lasts at least `stretch` seconds.
   share({ sent, arrived, lost }, time, stretch) {
     const age = time - sent;
