@@ -21,6 +21,7 @@ class ClusterMap {
     this.nodes = new Map();
     this.machines = [];
     this.links = [];
+    this.cutOff = [];
     this.dots = [];
     this.colours = {};
     this.room = Infinity; // pixels of height that it should not exceed
@@ -55,6 +56,7 @@ class ClusterMap {
   // `notes` is what `MapModel.furnish` has returned.
   show(machines, links, dots = [], notes = {}) {
     Object.assign(this, { machines, links, dots, notes });
+    this.cutOff = machines.filter(({ tone }) => tone === "fail").map(({ name }) => name);
     if (!this.width) return;
     this.arrange();
     MapCards.legend(this.legend, notes);
@@ -83,7 +85,7 @@ class ClusterMap {
         redrawn.push([card, machine]);
       });
     }
-    for (const [n, place] of this.linkButtons ? this.layout.placeHandles(links).entries() : []) {
+    for (const [n, place] of this.linkButtons ? this.layout.placeHandles(links, (link) => this.cutOffEnd(link)).entries() : []) {
       const { a, b } = links[n];
       if (place) put(`${a} ${b}`, place, links[n], { a, b }, (node) => this.handle(node, links[n]));
     }
@@ -173,23 +175,40 @@ class ClusterMap {
     return /cut/.test(forth + back) ? "fail" : forth || back ? "unknown" : rate ? "accent" : "line";
   }
 
+  // Returns the machine that is cut off, if this is a cut link between such a one and one that is not.
+  cutOffEnd(link) {
+    const ends = [link.a, link.b].filter((name) => this.cutOff.includes(name));
+    return ends.length === 1 && this.tone(link) === "fail" ? ends[0] : undefined;
+  }
+
+  // Returns the two ends of a link's line, or null. Beyond a card, a line would pass for one of that card. So the links of
+  // a machine that is cut off end at the first card, and the working links of others are not drawn behind it.
+  line(link) {
+    const { a, b, forth, back } = link;
+    const end = this.cutOffEnd(link);
+    if (end) return [this.layout.places.get(end), this.layout.visibleEnd(end, end === a ? b : a)];
+    const isInTheWay = (name) => name !== a && name !== b && this.layout.shareBefore(name, a, b) < 1;
+    if (!forth && !back && this.cutOff.some(isInTheWay)) return null;
+    return [a, b].map((name) => this.layout.places.get(name));
+  }
+
   paint(dots) {
     if (!this.layout) return;
     const { places } = this.layout;
     const thickness = ({ rate }) => (rate >= 200 ? 5 : rate >= 15 ? 3 : rate ? 1.8 : 1);
-    const lines = this.links.map((link) => [link.a, link.b, this.colour(this.tone(link)), thickness(link), link.forth, link.back]);
+    const lines = this.links.map((link) => [this.line(link), this.colour(this.tone(link)), thickness(link), link.forth, link.back]);
     const painted = JSON.stringify([lines, dots]);
     if (painted === this.painted) return;
     this.painted = painted;
     const context = this.canvas.getContext("2d");
     context.clearRect(0, 0, this.width, this.height);
-    for (const [a, b, colour, width, forth, back] of lines) {
+    for (const [ends, colour, width, forth, back] of lines.filter(([ends]) => ends)) {
       const faulty = forth || back;
       Object.assign(context, { strokeStyle: colour, lineWidth: faulty ? 2 : width, globalAlpha: faulty || width === 1 ? 1 : 0.45 });
       context.setLineDash(faulty ? [6, 6] : []);
       context.beginPath();
-      context.moveTo(...places.get(a));
-      context.lineTo(...places.get(b));
+      context.moveTo(...ends[0]);
+      context.lineTo(...ends[1]);
       context.stroke();
     }
     context.globalAlpha = 1;
@@ -214,7 +233,7 @@ class ClusterMap {
       const { from, to, kind, waiting } = dot;
       const key = `${from} ${to}`;
       const [[x1, y1], [x2, y2]] = [from, to].map((name) => this.layout.places.get(name));
-      const name = `${kind.replace(/^raft\./, "").slice(0, 18)}${waiting > 1 ? ` +${waiting - 1}` : ""}`;
+      const name = `${MapModel.kindInWords(kind).slice(0, 18)}${waiting > 1 ? ` +${waiting - 1}` : ""}`;
       const onLink = [0.75, 0.65, 0.85, 0.55, 0.45, 0.35, 0.25].map((share) => this.layout.between(from, to, share));
       const shifts = [[0, 0], [0, 0.55], [0, -0.55], [1, 0], [-1, 0], [0, 1.1], [0, -1.1], [1.5, 1], [-1.5, 1], [1.5, -1], [-1.5, -1]];
       const spots = shifts.flatMap(([aside, down]) => onLink.map(([x, y]) => [x + aside * height, y + down * height]));
@@ -267,7 +286,7 @@ class ClusterMap {
     for (const { from, to, share, colour, kind, lost } of dots.filter(({ waiting }) => !waiting).sort((a, b) => rank(a) - rank(b))) {
       const [[x1], [x2]] = [from, to].map((name) => this.layout.places.get(name));
       const [x, y] = this.layout.between(from, to, share);
-      const [downwards, name] = [this.layout.places.get(to)[1] > y ? "↓" : "↑", kind.replace(/^raft\./, "")];
+      const [downwards, name] = [this.layout.places.get(to)[1] > y ? "↓" : "↑", MapModel.kindInWords(kind)];
       const text = lost ? `✕ ${name}` : x2 > x1 + 20 ? `${name} →` : x2 < x1 - 20 ? `← ${name}` : `${name} ${downwards}`;
       const width = context.measureText(text).width + 10;
       const overlaps = (at) => ([u, v, w, h]) => Math.abs(u - at[0]) < (w + width) / 2 && Math.abs(v - at[1]) < (h + height) / 2;

@@ -143,8 +143,9 @@ class MapLayout {
   }
 
   // For each link a place on it, if there is one: clear of cards and other buttons, and where few others cross.
-  placeHandles(links) {
-    const key = `${links.map(({ a, b, plain }) => a + b + !plain)}`;
+  // `cutOffEnd(link)` is the machine whose isolation the link shows, if any. No other card may be nearer to its label.
+  placeHandles(links, cutOffEnd) {
+    const key = `${links.map((link) => [link.a, link.b, !link.plain, cutOffEnd(link)])}`;
     if (key === this.handled) return this.handles;
     this.handled = key;
     const cards = [...this.places].map(([name, place]) => [place, this.sizes.get(name)]);
@@ -155,13 +156,41 @@ class MapLayout {
     };
     this.handles = [];
     for (const link of links) {
-      const free = (link.plain ? [] : [0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8, 0.1, 0.9])
+      const end = cutOffEnd(link);
+      const shares = [0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8, 0.1, 0.9, ...(end ? [0.45, 0.55, 0.35, 0.65, 0.25, 0.75, 0.15, 0.85] : [])];
+      const others = this.cardsBeside(link.a, link.b);
+      const free = (link.plain ? [] : shares)
         .map((share) => this.between(link.a, link.b, share).map(Math.round))
+        .filter((place) => !end || others.every((name) => this.gap(place, name) > this.gap(place, end)))
         .filter((place) => !cards.some(([card, [w, h]]) => near(place, [card], w / 2 + 22, h / 2 + 13)) && !near(place, this.handles, 54, 26));
       const room = free.map((place) => Math.min(20, ...links.filter((other) => other !== link).map((other) => distance(place, other))));
       this.handles.push(free[room.indexOf(Math.max(...room))]);
     }
     return this.handles;
+  }
+
+  cardsBeside(a, b) {
+    return [...this.places.keys()].filter((name) => name !== a && name !== b);
+  }
+
+  // The distance of a point from the edge of a card.
+  gap(point, name) {
+    return Math.hypot(...point.map((value, axis) => Math.max(0, Math.abs(value - this.places.get(name)[axis]) - this.sizes.get(name)[axis] / 2)));
+  }
+
+  // Returns the share of the way between the middles of two cards at which it goes behind a third, or 1 if it does not.
+  shareBefore(name, from, to) {
+    const [start, end, middle] = [from, to, name].map((each) => this.places.get(each));
+    const spans = this.sizes.get(name).map((size, axis) => [-size / 2, size / 2].map((edge) => (middle[axis] + edge - start[axis]) / (end[axis] - start[axis])));
+    const enters = Math.max(0, ...spans.map((span) => Math.min(...span)));
+    const leaves = Math.min(1, ...spans.map((span) => Math.max(...span)));
+    return enters < leaves ? enters : 1;
+  }
+
+  // Returns the point at which a link first goes behind another card, or else its end.
+  visibleEnd(from, to) {
+    const share = Math.min(1, ...this.cardsBeside(from, to).map((name) => this.shareBefore(name, from, to)));
+    return this.places.get(from).map((value, axis) => value + share * (this.places.get(to)[axis] - value));
   }
 
   // A point of a link, from the edge of one card to that of the other.

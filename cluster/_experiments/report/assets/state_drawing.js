@@ -104,7 +104,7 @@ const StateDrawing = {
       cells.map(({ head }) => head),
       700,
     );
-    const keys = table.keyed ? this.widest(table.keys.map(label), 700) + 0.4 : count < 100 ? 1.9 : 2.25;
+    const keys = table.keyed ? this.widest(table.keys.map(label), 700) + 0.4 : count < 100 ? 1.9 : 2.6;
     const content = Math.max(
       1.9,
       heads,
