@@ -1,5 +1,6 @@
 // The hosts' states at the moment shown, as state_model.js of the report takes them, and their tables.
 
+import { isSinceLatestClick } from "./choices.js";
 import { all, model, now, shown } from "./model.js";
 import { html } from "./parts.js";
 
@@ -16,7 +17,13 @@ export function shownHosts(state = shown()) {
     const halted = HALTED.includes(host.state) ? host.state : view.up ? "" : "starting";
     return [{ name, machine: host.machine, member: Boolean(member), view, halted, group: member ? "store" : "" }];
   });
-  return StateModel.withMarks(hosts, now(), model.past ? !model.playing : Boolean(model.live.time?.stopped));
+  const isStopped = model.past ? !model.playing : Boolean(model.live.time?.stopped);
+  // Clicks are only microseconds apart, so the age of a change does not tell whether it is the latest click's.
+  const isNews = ({ time }) => !isStopped || isSinceLatestClick(time);
+  return StateModel.withMarks(hosts, now(), isStopped).map((host) => ({
+    ...host,
+    marks: host.marks && isNews(host.view),
+  }));
 }
 
 export const hasTables = (hosts) => hosts.some(({ view }) => view.fields.some(StateModel.isRow));
