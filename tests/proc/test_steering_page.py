@@ -18,6 +18,23 @@ pytestmark = pytest.mark.proc
 
 STEERING = "import('./assets/model.js').then(({model}) => model.live.steering)"
 CROSSES = "document.querySelector('.map canvas').dataset.lost - 0"
+MARKED = (
+    "[...document.querySelectorAll('.map-machine:has(.is-fresh)')].map((card) => card.querySelector('b').textContent)"
+)
+LIST = "document.querySelector('#under-way .rows')"
+# For each label "cut", whether the card that is cut off is nearer to it than any third card.
+LABELS_BELONG = """[...document.querySelectorAll('.map-link.is-fail')].map((label) => {
+  const { x, y, width, height } = label.getBoundingClientRect();
+  const [u, v] = [x + width / 2, y + height / 2];
+  const gap = (card) => {
+    const { left, right, top } = card.getBoundingClientRect();
+    const { bottom } = (card.nextSibling?.matches('.map-tray') ? card.nextSibling : card).getBoundingClientRect();
+    return Math.hypot(Math.max(0, left - u, u - right), Math.max(0, top - v, v - bottom));
+  };
+  const ends = label.dataset.name.split(' ');
+  const others = [...document.querySelectorAll('.map-machine')].filter((card) => !ends.includes(card.dataset.name));
+  return others.every((card) => gap(card) + 1 >= gap(document.querySelector('.map-machine.side-fail')));
+})"""
 GUIDE = "docs/guides/steering.md"
 FIGURE_8 = ("paper=true", "heartbeat=1s", "election=10s", "commitOwnTerm=false")
 POD = {
@@ -90,7 +107,11 @@ class Lecturer:
             each for each in self.tab.ask(STEERING)["messages"] if (each["kind"], each["from"], each["to"]) == wanted
         ]
         name = max(found, key=lambda each: each["order"])["name"]
-        self.click(f"[data-message={json.dumps(name)}] [data-does={does}]")
+        button = f"[data-message={json.dumps(name)}] [data-does={does}]"
+        self.tab.sees(button)
+        bottom = f"document.querySelector({json.dumps(button)}).getBoundingClientRect().bottom"
+        assert self.tab.ask(f"{LIST}.scrollTop === 0 && {bottom} <= {LIST}.getBoundingClientRect().bottom"), name
+        self.click(button)
 
     def leader_and_others(self):
         self.tab.sees(".map-machine.is-leader")
@@ -106,8 +127,11 @@ def play_figure_8(lecturer):
     lecturer.host(e, "timeout")
     lecturer.message("vote", e, c)
     lecturer.message("vote", e, d)
+    lecturer.tab.sees("#sentence", f"{d} gets vote request from {e}")
+    assert lecturer.tab.ask(MARKED) == [d]
     lecturer.host(e, "to")
     lecturer.message("vote", e, a)
+    lecturer.tab.ask(f"{LIST}.scrollTop = 1000")
     lecturer.host(a, "timeout")
     for voter in (b, c):
         lecturer.message("vote", a, voter)
@@ -210,6 +234,20 @@ def test_an_old_leader_gives_a_stale_read_and_its_write_is_overwritten(tab, tmp_
         for _ in range(5):
             lecturer.key("m")
         tab.sees(".state-cell.overwritten:not(.was-committed) s", "x=1")
+        requests = "document.querySelector('#chosen-requests .rows')"
+        assert tab.ask(f"{requests}.scrollHeight <= {requests}.clientHeight")
+
+
+def test_on_a_crowded_map_a_label_stands_only_next_to_the_machine_that_is_cut_off(tab, tmp_path):
+    with simulated(tmp_path, "--masters", "5", "--workers", "8") as shell, serving(shell) as ui:
+        shell.run("time", "step", "10s")
+        open_projector(tab, ui)
+        tab.sees(".map-machine.is-leader")
+        tab.key("c")
+        tab.sees(".map-link.is-fail", "cut")
+        shell.run("time", "step", "4s")
+        tab.sees(".map-machine.side-fail", "cut off")
+        assert set(tab.ask(LABELS_BELONG)) == {True}
 
 
 def test_a_new_pod_is_marked_for_a_while(tab, tmp_path):
