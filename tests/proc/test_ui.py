@@ -107,7 +107,8 @@ def serving(shell, *options):
         process.send_signal(signal.SIGTERM)
         done = process.wait()
     assert done.status == 0, done.error
-    assert re.fullmatch(r"the live page has ended\n'[\w-]+' in .* still runs; `.* down.*` stops it\n", done.error)
+    error = re.sub(r"note: the cluster repeats its past.*\n", "", done.error)  # only a slow machine prints these
+    assert re.fullmatch(r"the live page has ended\n'[\w-]+' in .* still runs; `.* down.*` stops it\n", error)
 
 
 @pytest.fixture(scope="module")

@@ -268,7 +268,7 @@ class Chooser:
 
     def _carry_out(self, made: Made) -> None:
         choice = made.choice
-        if choice.action == DELIVER or choice.under_way is not None:
+        if choice.action == DELIVER or choice.under_way is not None or (choice.action == HOLD and choice.messages):
             self._take_under_way(made)
         elif _is_before_sending(choice):
             self._on_messages.append(made)
@@ -339,7 +339,10 @@ class Chooser:
         action = made.choice.action
         if action in (HOLD, DUPLICATE):
             self._on_messages.append(made)
+        is_only_travelling = action == HOLD and made.choice.messages is not None  # the others wait already
         for each in self.taken_by(made.choice):
+            if is_only_travelling and each.arrives is None:
+                continue
             wire: Wire = each.message[0]
             made.hits[wire.src, wire.link.dst] += 1
             if action != DUPLICATE:

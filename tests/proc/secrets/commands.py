@@ -71,6 +71,10 @@ SIMULATED = _lines(f"""{_BOTH_WORLDS}\
 0 time save saved.yaml
 0 time back 1500ms
 0 time compare -> ***
+0 time choose hold: messages
+0 time step 100ms
+0 time choices -o json
+0 time choose heal: messages
 """)
 SIMULATED_FAULTS = _lines(f"""
 0 apply -f app.yaml

@@ -4,11 +4,11 @@ import pytest
 
 from cluster._world.decisions.values import Earlier, Silence
 from cluster._world.decisions.words import sentence
-from store.raft.messages import Append, HardState, PreVote, PreVoteReply, Vote
+from store.raft.messages import Append, AppendReply, HardState, PreVote, PreVoteReply, Vote
 from store.raft.node import Stored
 from store.server.trace import term_starts
 from tests.store.raft.network import Network
-from tests.store.raft.test_paper import THREE, log, member
+from tests.store.raft.test_paper import THREE, lead, log, member, turn
 
 
 @pytest.fixture
@@ -123,3 +123,15 @@ def test_a_leader_that_steps_down_names_only_the_silent():
     network.partition("ab", "cde")
     network.run(5)
     assert [silence.peer for silence in only(node, "raft-lost-quorum").because] == ["c", "d", "e"]
+
+
+def test_without_the_rule_of_commits_an_earlier_terms_entry_is_committed_and_overwritten_as_what_it_is():
+    node = member(Stored(HardState(2), entries=log(1, 2)), commit_own_term=False)
+    lead(node)
+    node.step(AppendReply("b", "a", node.term, 2, src_id=2), 10.0)
+    turn(node)
+    words = "committed entry 2 of the earlier term 2 by counting its copies on a and b"
+    assert (sentence(only(node, "raft-commit")), node.status().commit) == (words, 2)
+    node.step(Append("c", "a", 9, 1, 1, log(1, 9)[1:], 0), 11.0)
+    assert sentence(only(node, "raft-truncate")) == "overwrote its entries 2 to 3 with the log of the leader c"
+    assert node.status().commit == 1

@@ -37,11 +37,17 @@ export function machines(state = shown()) {
     const side = state.sides?.length > 1 && state.sides.find((one) => one.machines.includes(machine.name));
     machine.off = machine.processes.every((process) => process.state === "down");
     machine.tone = machine.off ? "down" : side?.tone;
-    machine.note = machine.off ? "off" : node?.status || (side?.tone === "fail" ? "cut off" : "");
+    machine.note = machine.off ? "off" : node?.status || (side?.tone === "fail" ? stranding(machine.name, side, state) : "");
     if (machine.own && MapCards.SIGNS[machine.processes[0].state]) machine.note = machine.processes[0].state;
     if (node) Object.assign(machine, { pods: [], zone: node.zone });
   }
   return [...found.values()].sort((a, b) => byName(a.name, b.name));
+}
+
+// A side without a majority is cut off only if no machine that it reaches is down. Else that one may be what it lacks.
+function stranding(name, side, state) {
+  const hasStopped = all("host/", state).some(([, host]) => host.state === "down" && host.machine !== name && side.machines.includes(host.machine));
+  return hasStopped && side.members?.length ? "no majority" : "cut off";
 }
 
 // Of a large cluster: the masters, and other machines that the filter finds, those in trouble first.

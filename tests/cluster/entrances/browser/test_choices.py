@@ -103,6 +103,15 @@ def test_a_message_that_is_held_back_alone_lets_later_ones_pass(tab):
     assert (first in names(tab), prospect(tab)["inForce"]) == (False, [])
 
 
+def test_holding_all_messages_takes_those_that_are_under_way_too(tab):
+    start(tab)
+    tab.ask("time", id="step", text="2s")
+    while not (travelling := names(tab)):
+        tab.ask("time", id="step", text="message")
+    choose(tab, "hold: messages")
+    assert {each["name"] for each in prospect(tab)["messages"] if each["held"]} >= set(travelling)
+
+
 def test_a_cut_takes_the_messages_that_would_be_held_and_those_that_were(tab):
     leader, one, other = with_leader(tab)
     choose(tab, f"write: x=1, through: {leader}", f"isolate: {one}", f"timeout: {leader}", "deliver: messages")
@@ -270,7 +279,12 @@ def test_why_suggests_an_election_by_the_clusters_own_time(tab):
     leader, *_ = with_leader(tab)
     choose(tab, "heal: messages", f"kill: {leader}")
     tab.ask("time", id="step", text="2s")
-    words = re.search(r"leader:store --at 2\.\d+s", tab.typed("why")[1])[0]
+    second = next(name for name, state in states(tab).items() if state["up"] and state["role"] == "leader")
+    choose(tab, f"start: {leader}", f"kill: {second}")
+    tab.ask("time", id="step", text="2s")
+    suggested = tab.typed("why")[1]
+    assert "1970" not in suggested, suggested
+    words = re.search(r"leader:store --at \d\.\d+s", suggested)[0]
     assert "leads the store" in tab.typed(f"why {words}")[1]
 
 
