@@ -23,7 +23,7 @@ def of_prospect(found: Row) -> str:
     parts.append(_table(("HOST", "STATE", "NEXT TIMEOUT"), hosts))
     if in_force := [(seconds_text(each["since"]), each["text"], each["end"]) for each in found["inForce"]]:
         parts.append(_table(("SINCE", "CHOICE IN FORCE", "TO END IT, CHOOSE"), in_force))
-    if requests := [(str(r["number"]), r["request"], r["through"], r["answer"]) for r in found["requests"]]:
+    if requests := [(str(r["number"]), r["request"], r["through"], _answer(r)) for r in found["requests"]]:
         parts.append(_table(("NUMBER", "REQUEST", "THROUGH", "ANSWER"), requests))
     return "\n\n".join(parts)
 
@@ -31,7 +31,7 @@ def of_prospect(found: Row) -> str:
 def of_request(found: Row, number: int) -> str:
     request = next(each for each in found["requests"] if each["number"] == number)
     rows = [(f"{hop['sent']:.6f} s", hop["name"], _fate(hop), hop["brief"]) for hop in request["messages"]]
-    lines = [f"{request['request']} through {request['through']}: {request['answer']}"]
+    lines = [f"{request['request']} through {request['through']}: {_answer(request)}"]
     if rows:
         lines.append(_table(("SENT", "MESSAGE", "FATE", "BODY"), rows))
     if request["hasMore"]:
@@ -57,6 +57,12 @@ def _arrival(message: Row, now: float) -> str:
 
 def _state(host: Row) -> str:
     return f"{host['state']}, cut off" if host["isCutOff"] else str(host["state"])
+
+
+def _answer(request: Row) -> str:
+    if request["isMissed"]:
+        return f"{request['answer']}, but a later read missed it"
+    return f"{request['answer']}, which is stale" if request["isStale"] else str(request["answer"])
 
 
 def _fate(hop: Row) -> str:

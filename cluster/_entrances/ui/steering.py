@@ -1,13 +1,11 @@
-"""The user's choices as the page shows them: those in force as faults, stale reads, and the writes that they missed."""
+"""The user's choices as the page shows them: what can be chosen, and those in force as faults."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from typing import Any
 
-from cluster._entrances.ui.ledger import READ, WRITE, Ledger, Request
 from cluster._entrances.ui.network import CHOSEN, CUT, Fault
-from cluster._experiments.execution.chosen_requests import FAIL, OK
 from cluster._library.simulation.choosing import Choosing
 from cluster._world import choices
 from cluster._world.choices import Choice
@@ -24,68 +22,11 @@ def shown(answer: Row, choosing: Choosing, *, is_slow: bool) -> dict[str, Any]:
         held = [each for each in answer["messages"] if each["held"]]
         count = answer["count"] - len(answer["messages"]) + len(held)
         answer = {**answer, "messages": held, "count": count, "arrived": None}
-    found, stale = choosing.shown(answer), stale_reads(answer["requests"])
-    missed = missed_writes(answer["requests"])
-    requests = [
-        each | {"isWrite": _is_write(row), "isStale": row["number"] in stale, "isMissed": row["number"] in missed}
-        for each, row in zip(found["requests"], answer["requests"], strict=True)
-    ]
+    found = choosing.shown(answer)
     return found | {
-        "requests": requests,
         "holdsAll": any(Choice.from_row(each["choice"]).holds_all for each in answer["inForce"]),
         "isSlow": is_slow,
     }
-
-
-def _key_and_value(row: Row) -> tuple[str, str | None]:
-    choice = Choice.from_row(row["choice"])
-    key, _, value = choice.request.partition("=")
-    if choice.action == choices.WRITE:
-        return key, value
-    return key, None if row["value"] is None else str(row["value"])
-
-
-def _is_write(row: Row) -> bool:
-    return Choice.from_row(row["choice"]).action == choices.WRITE
-
-
-def stale_reads(requests: Sequence[Row]) -> set[int]:
-    """Returns the numbers of the reads whose value had certainly been overwritten when they began."""
-    answered = [row for row in requests if row["outcome"] == OK]
-    moments = [(row[end], end == "ended", index) for index, row in enumerate(answered) for end in ("began", "ended")]
-    ledger, begun, stale = Ledger(), dict[int, Request](), set[int]()
-    for time, is_end, index in sorted(moments):
-        row = answered[index]
-        key, value = _key_and_value(row)
-        if not is_end:
-            begun[index] = ledger.begin(time, "", WRITE if _is_write(row) else READ, key)
-        elif _is_write(row):
-            ledger.written(time, begun[index], value, 0)
-        elif ledger.is_stale(begun[index], value, 0) and not _may_be_written_again(row, requests):
-            stale.add(row["number"])
-    return stale
-
-
-def missed_writes(requests: Sequence[Row]) -> set[int]:
-    """Returns the numbers of the acknowledged writes that a later read has missed, though it allowed no stale answer.
-
-    Such a write need not be lost, since the read may be what is wrong."""
-    stale, missed = stale_reads(requests), set[int]()
-    writes = list(filter(_is_write, requests))
-    for read in (row for row in requests if row["number"] in stale):
-        if Choice.from_row(read["choice"]).may_be_stale:
-            continue
-        sources = [row for row in writes if _key_and_value(row) == _key_and_value(read)]
-        others = (row for row in writes if row not in sources)
-        missed.update(row["number"] for row in others if stale_reads([*sources, row, read]))
-    return missed
-
-
-def _may_be_written_again(read: Row, requests: Sequence[Row]) -> bool:
-    """A user may write one value twice, and a write takes effect before its answer or without one."""
-    same = (row for row in requests if _is_write(row) and _key_and_value(row) == _key_and_value(read))
-    possible = (row for row in same if row["outcome"] != FAIL and row["began"] <= read["ended"])
-    return any(row["outcome"] != OK or row["ended"] >= read["ended"] for row in possible)
 
 
 def faults_of(status: Row) -> list[Fault]:

@@ -106,7 +106,7 @@ def _of_messages(action: str, messages: Messages | Moment, given: Mapping[str, s
 def _of_client(action: str, request: str, given: Mapping[str, str]) -> Choice:
     form, example = _REQUESTS[action]
     if not form.fullmatch(request):
-        remedy = f"such as `{action}: {example}`; a key is a word of up to 60 letters, and a value has up to 200"
+        remedy = f"such as `{action}: {example}`; a key is a word of up to 60 letters, and a value has 1 to 200"
         raise UsageError(f"a client cannot {action} {request!r:.80}", remedy=remedy)
     if len(given.get("through", "").replace(",", " ").split()) != 1:
         raise UsageError(f"a {action} goes through one host", remedy="name it, as in `through: store-0`")

@@ -238,6 +238,8 @@ async def check(where: Path, boot: Boot) -> None:
         notice(describe_packs(spec))
     if warning := engine(spec.engine).warning:
         notice(f"warning: {warning}")
+    if not spec.store_options.get("commit_own_term", True):
+        notice("warning: with commitOwnTerm=false, the store can lose writes that it has acknowledged")
     if spec.engine == REPAIRED_RAFTOS:
         notice(describe_repairs(spec))
     if spec.etcd is not None:

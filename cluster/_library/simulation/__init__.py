@@ -18,6 +18,7 @@ an experiment gives the same result at any speed. A stopped cluster moves only w
     client          what a program that uses the cluster holds
     control.py      stops the time, steps, and goes back: for the command, the page and Python
     choosing.py     makes a user's choices, and shows what can be chosen
+    stale_requests.py  finds the stale reads among those choices
     playing.py      lets the cluster play a scenario
     actions.py      what its users have done
     noting.py       adds the library's faults and changes to those actions

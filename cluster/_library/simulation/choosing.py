@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property, lru_cache
 from typing import Any
@@ -18,6 +18,7 @@ from cluster._library.messages.body_text import body_text, own_body_text
 from cluster._library.messages.gym_rules import refuse_in_round
 from cluster._library.simulation.control import TimeControl, TimeState, with_events
 from cluster._library.simulation.files import seconds_text
+from cluster._library.simulation.stale_requests import is_write, missed_writes, stale_reads
 from cluster._world.choices import Choice
 
 _FIELD = re.compile(r"(?:^|,)\s*([A-Za-z]+):(?:\s+|$)")
@@ -50,7 +51,8 @@ def _fields_in(text: str) -> dict[str, str]:
         remedy = "such as `kill: server-1`, `loss: vote 2 from server-0 to server-1` or `read: x, through: server-1`"
         raise UsageError(f"{text!r:.80} is no choice", remedy=remedy)
     return {
-        name: value.strip("[]") if value.startswith("[") else value for name, value in zip(names, values, strict=True)
+        name: value[1:-1] if value.startswith("[") and value.endswith("]") else value
+        for name, value in zip(names, values, strict=True)
     }
 
 
@@ -94,6 +96,7 @@ class Choosing:
 
     def shown(self, answer: Mapping[str, Any]) -> dict[str, Any]:
         """Words an answer to the question `choices`, and masks its secrets."""
+        marks = _marks(answer["requests"])
         in_force = [
             {"text": Choice.from_row(each["choice"]).sentence(), "since": each["since"], "end": each["end"]}
             for each in answer["inForce"]
@@ -105,7 +108,7 @@ class Choosing:
             **answer,
             "messages": list(map(self._message, answer["messages"])),
             "inForce": in_force,
-            "requests": list(map(self._request, answer["requests"])),
+            "requests": [self._request(row) | marks[row["number"]] for row in answer["requests"]],
             "arrived": answer["arrived"] and self._message(answer["arrived"]),
         }
 
@@ -143,6 +146,18 @@ def _worded(kind: str, packed: bytes, is_own: bool, known: Secrets) -> dict[str,
 def _worded_without_secrets(kind: str, packed: bytes, is_own: bool) -> Mapping[str, str]:
     """A page shows the same messages ten times a second."""
     return _worded(kind, packed, is_own, Secrets())
+
+
+def _marks(requests: Sequence[Mapping[str, Any]]) -> dict[int, dict[str, bool]]:
+    stale, missed = stale_reads(requests), missed_writes(requests)
+    return {
+        row["number"]: {
+            "isWrite": is_write(row),
+            "isStale": row["number"] in stale,
+            "isMissed": row["number"] in missed,
+        }
+        for row in requests
+    }
 
 
 def _request_of(row: Mapping[str, Any]) -> Request:

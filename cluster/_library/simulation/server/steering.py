@@ -75,7 +75,8 @@ class Steering:
         """Raises UsageError if the choice would change nothing now."""
         hosts = self.world.hosts()
         for name in (name for name in choice.named_hosts() if name not in hosts):
-            raise UsageError(f"there is no host {name!r:.70}", remedy=f"one of {listed(list(hosts))}")
+            roles = "a choice takes no roles, but " if ":" in name else ""
+            raise UsageError(f"there is no host {name!r:.70}", remedy=f"{roles}one of {listed(list(hosts))}")
         if len(self.chooser.made) >= MOST_CHOICES:
             raise UsageError(f"a cluster takes {MOST_CHOICES:,} choices", remedy="go back, or start a new one")
         if obstacle := self._obstacle(choice):

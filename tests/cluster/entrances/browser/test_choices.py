@@ -142,6 +142,7 @@ def test_a_follower_refuses_and_a_cut_off_one_gives_its_stale_value(tab):
     refusal = f"refused: {one} does not lead, and points to {leader}"
     answers = [each["answer"] for each in prospect(tab)["requests"]]
     assert answers == ["acknowledged", refusal, "acknowledged", "is 1", "is 2"]
+    assert tab.typed("time choices")[1].count("is 1, which is stale") == 1
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 import pytest
 
 from cluster._entrances.ui import network, steering
+from cluster._library.simulation.stale_requests import missed_writes, stale_reads
 from cluster._world.choices import TIME, Choice, Messages, Moment
 from cluster._world.wire import pack, unpack
 
@@ -35,7 +36,7 @@ def read(value, began, key="x"):
 )
 def test_a_read_is_stale_only_if_its_value_had_certainly_been_overwritten(requests, is_stale):
     numbered = [each | {"number": number} for number, each in enumerate(requests, 1)]
-    assert steering.stale_reads(numbered) == ({len(requests)} if is_stale else set())
+    assert stale_reads(numbered) == ({len(requests)} if is_stale else set())
 
 
 @pytest.mark.parametrize(
@@ -49,7 +50,7 @@ def test_a_read_is_stale_only_if_its_value_had_certainly_been_overwritten(reques
     ],
 )
 def test_a_write_is_missed_only_by_a_later_read_that_had_to_see_it(requests, missed):
-    assert steering.missed_writes([each | {"number": number} for number, each in enumerate(requests, 1)]) == missed
+    assert missed_writes([each | {"number": number} for number, each in enumerate(requests, 1)]) == missed
 
 
 def test_a_chosen_cut_makes_sides_and_holding_all_is_no_fault():
