@@ -269,8 +269,10 @@ OTHER_COMMANDS = {
         "it only looks at the cluster",
         "status, ls, why, get, describe, placement, top, logs, faults, policy table, federation status, "
         "container logs, container port, container ps, container stats, store backup, store conflicts, "
-        "store hash, store member list, store status, certs check-expiration, time show, time log, time compare",
+        "store hash, store member list, store status, certs check-expiration, time show, time log, time compare, "
+        "time choices",
     ),
+    **_because("browser/test_choices.py has sequences of its own, which are undone and saved", "time choose"),
     **_because(
         "it moves the time, or is what the sequences test",
         "time stop, time run, time step, time until, time back, time redo, time save",

@@ -14,6 +14,8 @@ from cluster._world.journal import DELIVER, SEND
 from cluster._world.shown_states import ShownStates
 from tests.cluster.entrances.browser.tab import opened
 
+pytestmark = pytest.mark.slow
+
 ALGORITHMS = Path(__file__).parents[3] / "algorithms"
 PAPER = "up --only store --store-option paper=true"
 
@@ -188,7 +190,6 @@ def test_each_click_is_undone_by_itself(tab):
         assert (states(tab), names(tab)) == seen.pop()
 
 
-@pytest.mark.slow
 def test_a_step_back_by_message_puts_that_message_under_way_again(tab):
     start(tab)
     tab.ask("time", id="step", text="2s")
@@ -205,7 +206,6 @@ def test_a_step_back_by_message_puts_that_message_under_way_again(tab):
             assert names(tab) == after
 
 
-@pytest.mark.slow
 def test_steps_by_decision_go_both_ways_and_one_with_nothing_to_come_leaves_the_time(tab):
     leader, *_ = with_leader(tab)
     choose(tab, "heal: messages", f"kill: {leader}")
@@ -246,7 +246,6 @@ def test_a_saved_store_keeps_the_order_of_faults_and_choices_in_one_instant(tab)
     assert [each.text for each in saved_run(tab).moments if each.text.startswith("write ")] == answers
 
 
-@pytest.mark.slow
 def test_a_saved_whole_cluster_has_the_choices_of_hosts_in_its_timeline_and_names_the_others(tab):
     start(tab, "up --workers 2")
     assert tab.typed("kill proxy-0")[0] == 0
@@ -336,7 +335,6 @@ CLUSTERS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("cluster", CLUSTERS)
 def test_seeded_clicks_give_the_same_states_from_their_link_and_from_their_saved_scenario(tab, cluster):
@@ -364,7 +362,6 @@ def test_seeded_clicks_give_the_same_states_from_their_link_and_from_their_saved
     assert len({str(each) for each in outcomes}) > 15
 
 
-@pytest.mark.slow
 def test_the_page_heals_all_with_one_click_that_is_undone_and_that_a_link_repeats(tab):
     leader, one, _ = with_leader(tab)
     choose(tab, f"kill: {leader}", f"isolate: {one}")
