@@ -186,7 +186,7 @@ class StateViews:
         state = self.latest[host]
         lists = (each for each, is_keyed in self._tables if not is_keyed and isinstance(state.get(each), list))
         key = _commit_name(state)
-        return state[key] if key and next(lists, None) == name and 0 <= state[key] < 1 << 53 else None
+        return max(0, int(state[key])) if key and next(lists, None) == name and state[key] < 1 << 53 else None
 
     def _view(self, host: str) -> View:
         state, history = self.latest[host], self._histories[host]

@@ -77,6 +77,12 @@ def test_an_overwritten_and_a_removed_item_keep_what_they_were():
     assert (row["commit"], len(hosts.shown["a-0"]["fields"])) == (1, 1)
 
 
+def test_a_negative_commit_index_commits_nothing():
+    hosts = Hosts()
+    hosts.show("a-0", log=["a"], commit=-1)
+    assert hosts.field("a-0", "log")["commit"] == 0
+
+
 def struck(hosts):
     cells = hosts.field("a-0", "log")["cells"]
     return {index: (was["text"], "committed" in was) for index, _, _, was in cells if was}
