@@ -73,8 +73,10 @@ async function open(agreed = false) {
   hasCode ||= agreed || (Boolean(link) && site.lessons.some((lesson) => lesson.origin === "own"));
   forgetLesson();
   if (link) update({ notice: null });
+  const opened = link;
   try {
     const { code, lesson, files = {} } = await ask("open", { text: link, on: agreed, entry: stored().files });
+    if (opened !== link) return; // a later link asks for consent at once, and this answer must not take that away
     own.code = code;
     const name = Object.keys(files).findLast((each) => each.endsWith(".py")) ?? Object.keys(files).at(-1);
     if (name) Object.assign(own.file, { name, text: files[name] });
