@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 from bench.browser import Browser
@@ -24,6 +25,18 @@ _EMPTY = """<script type="module">
 import { loadPyodide } from "./pyodide/pyodide.mjs";
 window.answer = (await loadPyodide()).runPython("1 + 1");
 </script>"""
+_STORE_ALONE = ("up --only store --store-option paper=true", "time stop", "time step 2s")
+_CLICK = """(async (click) => {
+  const { whenDone } = await import("./assets/choices.js");
+  const began = performance.now();
+  click();
+  await whenDone();
+  await new Promise(requestAnimationFrame);
+  return performance.now() - began;
+})(() => %s)"""
+_WRITE = "document.querySelector('.map-machine.is-leader + .map-tray [data-does=write]').click()"
+_UNDO = "document.body.dispatchEvent(new KeyboardEvent('keydown', {key: 'u', bubbles: true}))"
+_CHOICES, _UNDONE = 25, 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,10 +96,24 @@ def _answer_to_a_click(browser: Browser) -> float:
     return 1000 * (time.perf_counter() - began)
 
 
+def _choices_and_undos(browser: Browser) -> tuple[float, float]:
+    """Returns the median milliseconds until a clicked write is drawn, and until the undoing of one is."""
+    for line in _STORE_ALONE:
+        browser.type("#line", line)
+        browser.ask("document.querySelector('#line').form.requestSubmit()")
+        time.sleep(2.0)
+    choices = [browser.ask(_CLICK % _WRITE) for _ in range(_CHOICES)]
+    undos = [browser.ask(_CLICK % _UNDO) for _ in range(_UNDONE)]
+    browser.until(f"document.querySelectorAll('[data-request=\"{_CHOICES - _UNDONE}\"]').length")
+    browser.until(f"!document.querySelector('[data-request=\"{_CHOICES - _UNDONE + 1}\"]')")
+    return median(choices), median(undos)
+
+
 def rows(rounds: int) -> list[Row]:
     from cluster._entrances.browser.site import fetch_pyodide, write_site
 
     firsts, empties, sizes, speeds, clicks = [], [], [], [], []
+    steered = []
     with tempfile.TemporaryDirectory() as name, served(folder := Path(name)) as server:
         write_site(folder / "site")
         fetch_pyodide(folder)
@@ -100,10 +127,16 @@ def rows(rounds: int) -> list[Row]:
                 firsts.append(browser.open(f"{server.address}/site/", FIRST_PICTURE))
                 clicks.append(_answer_to_a_click(browser))
                 speeds.append(min(_lesson_speed(browser, lesson) for lesson in _LESSONS))
-            sizes.append(sum(server.sent.values()) / 1e6)
+                sizes.append(sum(server.sent.values()) / 1e6)
+                browser.fresh()
+                browser.size(1366, 768)
+                browser.open(f"{server.address}/site/", FIRST_PICTURE)
+                steered.append(_choices_and_undos(browser))
     return [
         row("ui", "ui --static: download, with its lessons", sizes, "MB"),
         against("ui", "ui --static: until the first picture", firsts, empties, "s", "peer: an empty Pyodide"),
         row("ui", "ui --static: the slowest lesson at full speed", speeds, "x real time"),
         row("ui", "ui --static: a click at full speed is answered", clicks, "ms"),
+        row("ui", "ui --static: a choice is drawn", [choice for choice, _ in steered], "ms"),
+        row("ui", f"ui --static: the undoing of one of {_CHOICES} is drawn", [undo for _, undo in steered], "ms"),
     ]

@@ -218,6 +218,8 @@ PARTS = {
             Figure("Its first picture", "ui --static: until the first picture", "an empty Pyodide"),
             Figure("Its slowest lesson at full speed", "ui --static: the slowest lesson at full speed"),
             Figure("Its answer to a click meanwhile", "ui --static: a click at full speed is answered"),
+            Figure("A choice on it, until it is drawn", "ui --static: a choice is drawn"),
+            Figure("Undoing one of 25 choices on it", "ui --static: the undoing of one of 25 is drawn"),
         ),
         benchmark="ui",
     ),
