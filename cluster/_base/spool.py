@@ -127,7 +127,7 @@ class _File:
         self._size = 0
 
     def write(self, value: object) -> _Extent:
-        data = zlib.compress(pickle.dumps(value, pickle.HIGHEST_PROTOCOL), 1)
+        data = _packed(value)
         done = 0
         while done < len(data):
             done += os.pwrite(self._descriptor, data[done:], self._size + done)
@@ -136,6 +136,32 @@ class _File:
 
     def read(self, extent: _Extent) -> Any:
         return pickle.loads(zlib.decompress(os.pread(self._descriptor, extent.size, extent.offset)))
+
+
+class _Memory:
+    """Takes the place of the file in a process that may write none."""
+
+    is_wanted = False
+
+    def __init__(self) -> None:
+        self._data = bytearray()
+
+    def write(self, value: object) -> _Extent:
+        data = _packed(value)
+        self._data += data
+        return _Extent(len(self._data) - len(data), len(data))
+
+    def read(self, extent: _Extent) -> Any:
+        return pickle.loads(zlib.decompress(self._data[extent.offset : extent.offset + extent.size]))
+
+
+def _packed(value: object) -> bytes:
+    return zlib.compress(pickle.dumps(value, pickle.HIGHEST_PROTOCOL), 1)
+
+
+def do_without_files() -> None:
+    """Lets the spools of this process keep their older items in memory, compressed."""
+    _Memory.is_wanted = True
 
 
 class Spool(Sequence[T]):
@@ -147,7 +173,7 @@ class Spool(Sequence[T]):
         self.recent: list[T] = []
         self.in_memory = spooling.in_memory
         self._spooling = spooling
-        self._file: _File | None = None
+        self._file: _File | _Memory | None = None
         self._blocks: list[_Block] = []
         self._spilled = 0
         self._loaded: dict[int, list[T]] = {}
@@ -183,7 +209,7 @@ class Spool(Sequence[T]):
         for number, item in zip(order, items, strict=True):
             parts[number].append(item)
         try:
-            file = self._file = self._file or _File()
+            file = self._file = self._file or (_Memory() if _Memory.is_wanted else _File())
             groups = tuple(_Group(key, n, len(parts[n]), file.write(parts[n])) for key, n in numbers.items())
             return _Block(self._spilled, file.write(order), groups)
         except OSError as error:

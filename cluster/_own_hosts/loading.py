@@ -14,8 +14,10 @@ from pathlib import Path
 from types import CodeType, ModuleType, SimpleNamespace
 from typing import Any
 
+from cluster._base import memory_folders
 from cluster._base.errors import OwnCodeError, UsageError
 from cluster._base.units import parse_duration
+from cluster._base.user_modules import UserModules
 from cluster._base.user_sources import note_source
 from cluster._own_hosts import in_memory
 from cluster._own_hosts.endless_iterators import counted_itertools
@@ -31,27 +33,31 @@ _NEVER_BESIDE = (*sys.stdlib_module_names, "capstan")
 def file_beside(folder: Path, module: str) -> Path | None:
     """Returns the user's file that an `import` of this name means, if it lies in the folder."""
     path = folder / f"{module}.py"
-    return path if module not in _NEVER_BESIDE and path.is_file() else None
+    return path if module not in _NEVER_BESIDE and memory_folders.is_file(path) else None
 
 
 @lru_cache(maxsize=64)
-def _compiled(file: str, source: bytes) -> CodeType:
-    return compile(guarded(ast.parse(source, file)), file, "exec", dont_inherit=True)
+def _compiled(file: str, source: bytes, check: Callable[[ast.Module, str], None] | None) -> CodeType:
+    tree = ast.parse(source, file)
+    if check is not None:
+        check(tree, Path(file).name)
+    return compile(guarded(tree), file, "exec", dont_inherit=True)
 
 
-class Program:
+class Program(UserModules):
     """The user's file, with the modules beside it that it imports. `write` gets what it prints and logs."""
 
     def __init__(self, file: str, guard: Guard, write: Callable[[str], None], now: Callable[[], float]) -> None:
+        super().__init__("capstan_own_", {GUARD: guard, "print": self._print, "input": _refuse_input})
         self._path = Path(file)
+        self._folder = memory_folders.mounted_at(self._path.parent)
+        if self._folder is not None:
+            guard.on_message = self._folder.count_message
         self._guard, self._write, self._now = guard, write, now
         self._sources: dict[str, list[str]] = {}
         self._texts: dict[str, bytes] = {}
         self._place = self._path.name
         """The place of an error that has passed none of the user's lines."""
-        self._modules: dict[str, ModuleType] = {}
-        own = {GUARD: guard, "__import__": self._import, "print": self._print, "input": _refuse_input}
-        self._builtins = {**vars(builtins), **own}
 
     def mistake(self, error: BaseException, otherwise: str = "") -> OwnCodeError:
         return mistake_of(error, self._sources, otherwise or self._place)
@@ -82,10 +88,10 @@ class Program:
 
     def function_in_file(self, name: str, form: str) -> Any:
         """Executes the file, and returns its function. `form` is the first line of such a one. Raises UsageError."""
-        if not self._path.is_file():
+        if not memory_folders.is_file(self._path):
             raise UsageError("there is no such file", place=str(self._path), remedy="name it as FILE.py:FUNCTION")
         try:
-            module = self._execute(self._path)
+            module = self.load(self._path.stem)
         except (Exception, SystemExit) as error:
             raise self.mistake(error) from None
         function = getattr(module, name, None)
@@ -98,20 +104,20 @@ class Program:
             raise OwnCodeError(f"there is no function {name!r}", place=self._path.name, remedy=remedy)
         return function
 
-    def _execute(self, path: Path) -> ModuleType:
-        source = self._texts[str(path)] = path.read_bytes()
-        note_source(str(path), source)
-        self._sources[str(path)] = [line.decode(errors="replace") for line in source.splitlines()]
-        module = self._modules[path.stem] = ModuleType(f"capstan_own_{path.stem}")
-        vars(module).update(__file__=str(path), __builtins__=self._builtins)
-        sys.modules[module.__name__] = module  # `dataclasses` looks there
-        exec(_compiled(str(path), source), vars(module))
-        return module
+    def _has(self, name: str) -> bool:
+        return file_beside(self._path.parent, name) is not None
 
-    def _import(self, name: str, *arguments: Any, **keywords: Any) -> Any:
-        if path := file_beside(self._path.parent, name):
-            return self._modules.get(name) or self._execute(path)
-        module = builtins.__import__(name, *arguments, **keywords)
+    def _code_of(self, name: str) -> CodeType:
+        path = self._path.with_name(f"{name}.py")
+        file = str(path) if self._folder is None else self._folder.prefix + path.name
+        source = self._texts[file] = memory_folders.read_bytes(path)
+        note_source(file, source)
+        self._sources[file] = [line.decode(errors="replace") for line in source.splitlines()]
+        return _compiled(file, source, self._folder and self._folder.check_source)
+
+    def _import_library(self, name: str, *arguments: Any) -> Any:
+        importer = builtins.__import__ if self._folder is None else self._folder.import_library
+        module = importer(name, *arguments)
         return self._own_module(getattr(module, "__name__", "")) or module
 
     def _own_module(self, name: str) -> Any:

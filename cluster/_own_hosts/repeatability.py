@@ -8,32 +8,10 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from pathlib import Path
 
+from cluster._base import memory_folders
+from cluster._base.forbidden_calls import FORBIDDEN
 from cluster._own_hosts.loading import file_beside
 from cluster._own_hosts.mistakes import place_at
-
-_UNREPEATABLE = {
-    "use host.now(), host.monotonic() and asyncio.sleep()": (
-        *("time.time*", "time.monotonic*", "time.perf_counter*", "time.process_time*", "time.sleep"),
-        *("datetime.*.now", "datetime.*.utcnow", "datetime.*.today"),
-    ),
-    "use host.random": ("random.*", "secrets.*", "uuid.uuid[1467]", "os.urandom", "os.getpid", "numpy.random.*"),
-    "use the class of that name in asyncio": (
-        "threading.Lock",
-        "threading.Event",
-        "threading.*Semaphore",
-        "threading.Condition",
-    ),
-    "use asyncio.create_task()": (
-        *("threading.*", "_thread.*", "multiprocessing.*", "concurrent.futures.*", "subprocess.*"),
-        *("asyncio.to_thread", "asyncio.create_subprocess_*"),
-    ),
-    "use host.send() and host.receive()": (
-        *("socket.*", "socketserver.*", "zmq.*", "http.client.*", "urllib.request.*", "requests.*", "grpc.*"),
-        *("asyncio.open_connection", "asyncio.start_server"),
-    ),
-    "use host.disk": ("open",),
-}
-"""Maps each remedy to the patterns of the functions that it replaces."""
 
 
 def unrepeatable_uses(files: Iterable[str]) -> tuple[str, ...]:
@@ -42,7 +20,7 @@ def unrepeatable_uses(files: Iterable[str]) -> tuple[str, ...]:
     paths = list(dict.fromkeys(map(Path, files)))
     for path in paths:
         try:
-            modules, uses = _read(path.read_bytes())
+            modules, uses = _read(memory_folders.read_bytes(path))
         except (OSError, SyntaxError, ValueError):
             continue  # loading the file reports that
         for module in modules:
@@ -97,7 +75,7 @@ def _full_name(expression: ast.expr, imported: dict[str, str]) -> str:
 def _remedy(function: str, call: ast.Call) -> str:
     if function == "random.Random" and call.args:
         return ""  # it has a seed of its own
-    for remedy, patterns in _UNREPEATABLE.items():
-        if any(fnmatchcase(function, pattern) for pattern in patterns):
-            return remedy
+    for kind in FORBIDDEN:
+        if any(fnmatchcase(function, pattern) for pattern in (*kind.functions, *kind.patterns)):
+            return kind.in_host
     return ""

@@ -76,6 +76,11 @@ def watch(guard: Guard, name: str, arguments: object = None) -> None:
     _watchdog().watch(guard, name, repr(arguments), asyncio.get_running_loop())
 
 
+def do_without_thread() -> None:
+    """Is for a process that may start no thread, and that has another way to stop code which blocks."""
+    _watchdog().may_start_thread = False
+
+
 def load(execute: Callable[[], T], *guards: Guard) -> T:
     """Calls a function that runs the user's code outside of any host. Raises OwnCodeError if that code blocks."""
 
@@ -218,6 +223,7 @@ class _Watchdog:
         self._boots: WeakKeyDictionary[Guard, _Boot] = WeakKeyDictionary()
         self._scopes: dict[object, _Scope] = {}
         self._limits = Limits()
+        self.may_start_thread = _HAS_THREADS
         self.depth = 0
         """The calls of `abandoning` under way in the main thread. A run loads several files, and keeps one thread."""
         self._times: dict[int, _ThreadTimes] = {}
@@ -278,7 +284,7 @@ class _Watchdog:
     # ── its thread ───────────────────────────────────────────────────────────────────────────────────────────
 
     def _start_thread(self) -> None:
-        if not _HAS_THREADS or not self._scopes:
+        if not self.may_start_thread or not self._scopes:
             return
         if _is_main_thread() and self._needs_signals():
             self._take_signals()

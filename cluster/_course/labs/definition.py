@@ -8,20 +8,25 @@ import re
 import tokenize
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import MISSING, dataclass, field, fields
+from dataclasses import dataclass, field
 from functools import cached_property
 from importlib.util import decode_source
 from pathlib import Path
 from random import Random
-from typing import Any, TypeVar, get_type_hints
+from string import Template
+from typing import Any
 
 from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._base.program import program
 from cluster._course.labs import sealed
-from cluster._course.labs.process import values
+from cluster._course.labs.mappings import build as build
+from cluster._course.labs.mappings import parse_mapping as parse_mapping
 from cluster._course.labs.rubrics import POINTS, RUBRICS
+from cluster._course.labs.scenarios import fields as scenario_fields
+from cluster._course.labs.scenarios import handed_out
+from cluster._course.labs.scenarios.fields import ScenarioTrials
 
 _INSTALLED = Path(__file__).resolve().parents[2] / "labs" / "course"
 COURSE = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2] / "labs"
@@ -33,8 +38,7 @@ FORMAT = 1
 OTHER_RULES = "other-rules"
 """The check for all rules that have none of their own."""
 MAX_FILES, MAX_BYTES = 50, 256 << 10
-
-T = TypeVar("T")
+_COST_OF_A_SCENARIO = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +84,20 @@ class Lab:
     search: str = ""
     effort: int = 1
     rubric: str = POINTS
+    scenarios: ScenarioTrials | None = None
+    """The trials, if they are scenarios."""
+
+    @property
+    def cost(self) -> int:
+        """The CPU that a solution may use for one seed, as a multiple of what the simplest labs allow."""
+        return self.effort * (_COST_OF_A_SCENARIO * len(self.trials) if self.scenarios else 1)
+
+    @property
+    def search_cost(self) -> float:
+        """The same for the search. A hundred runs count as one, and so does the shrinking of each trial's findings."""
+        if self.scenarios is None:
+            return 1 if self.search else 0
+        return self.effort * sum(1 + trial.search / 100 for trial in self.scenarios.trials.values())
 
     @property
     def name(self) -> str:
@@ -98,6 +116,8 @@ class Lab:
     @cached_property
     def wrong(self) -> dict[str, WrongSolution]:
         file = self.folder / "wrong.yaml"
+        if self.scenarios and not file.exists():
+            return {}
         return {name: build(WrongSolution, data, f"{file}: {name}") for name, data in read_mapping(file).items()}
 
     def parameters_of(self, student: str) -> dict[str, Any]:
@@ -107,6 +127,30 @@ class Lab:
 
     def files(self, part: str, parameters: Mapping[str, Any]) -> dict[str, str]:
         """Of "skeleton" or "reference", with the parameters as the values of the constants of their names."""
+        if self.scenarios is None:
+            return self._stored(part, parameters)
+        if (key := (part, repr(parameters))) not in self._of_scenarios:  # each run asks for them
+            files = self._stored("reference" if self.has_reference else part, parameters)
+            files |= {
+                name: Template(files[name]).safe_substitute(parameters) for name in files if name.endswith(".yaml")
+            }
+            is_abridged = part == "skeleton" and self.has_reference
+            self._of_scenarios[key] = handed_out.skeleton_of(files, self.scenarios) if is_abridged else files
+        return dict(self._of_scenarios[key])
+
+    @cached_property
+    def _of_scenarios(self) -> dict[tuple[str, str], dict[str, str]]:
+        return {}
+
+    def written(self, parameters: Mapping[str, Any]) -> list[str]:
+        """Returns the files of the skeleton that a student has to write. The others are given."""
+        skeleton = self.files("skeleton", parameters)
+        if self.scenarios is None:
+            return list(skeleton)
+        entries = handed_out.entry_points(skeleton, self.scenarios, self.scenarios.public())
+        return list(dict.fromkeys(file for file, _ in entries))
+
+    def _stored(self, part: str, parameters: Mapping[str, Any]) -> dict[str, str]:
         files = self._base.files(part, parameters) if self._base else {}
         is_sealed = part == "reference" and (self.folder / sealed.FILE).is_file()
         files |= sealed.unseal(self.folder / sealed.FILE) if is_sealed else read_files(self.folder / part)
@@ -169,46 +213,24 @@ def source_text(data: bytes, place: str) -> str:
     return reader.read_stream(io.BytesIO(data), place)
 
 
-def parse_mapping(text: str, place: str) -> dict[str, Any]:
-    data = reader.load(text, place)
-    if not isinstance(data, dict | None):
-        raise UsageError("not a mapping", place=place, remedy="write lines of `name: value`")
-    return data or {}
-
-
 def read_mapping(file: Path) -> dict[str, Any]:
     return parse_mapping(reader.read_text(file), str(file))
-
-
-def build(kind: type[T], data: Any, place: str, **given: Any) -> T:
-    """A dataclass from a mapping of a file; UsageError for a field that is unknown, missing or of another type."""
-    known = {f.name: f for f in fields(kind) if f.name not in given}  # type: ignore[arg-type]
-    remedy = f"the fields are {', '.join(known)}"
-    if not isinstance(data, dict):
-        raise UsageError("not a mapping", place=place, remedy=remedy)
-    for name in sorted(data.keys() - known):
-        raise UsageError(f"unknown field {name!r}", place=place, remedy=remedy)
-    for name, declared in known.items():
-        if name not in data and declared.default is MISSING and declared.default_factory is MISSING:
-            raise UsageError(f"{name!r} is missing", place=place)
-    hints = get_type_hints(kind)
-    try:
-        return kind(**{name: values.reader(hints[name], name)(value) for name, value in data.items()}, **given)
-    except values.NonsenseError as error:
-        raise UsageError(str(error), place=place) from None
 
 
 def load_lab(folder: Path) -> Lab:
     place = str(folder / "lab.yaml")
     stated = read_mapping(folder / "lab.yaml")
-    check_format("the lab", stated.pop(FIELD, None), FORMAT, place)
-    lab = build(Lab, stated, place, folder=folder.resolve())
+    check_format("the lab", stated.pop(FIELD, None), scenario_fields.FORMAT, place)
+    scenarios = None
+    if scenario_fields.has_scenarios(stated):
+        scenarios, stated = scenario_fields.read_trials(stated, place)
+    lab = build(Lab, stated, place, folder=folder.resolve(), scenarios=scenarios)
     for name, data in lab.checks.items():
         lab.checks[name] = build(Check, data if isinstance(data, dict) else {"points": data}, f"{place}: {name}")
     for holds, problem in (
         (lab.effort > 0, "`effort` must be at least 1"),
         (lab.rubric in RUBRICS, f"`rubric` must be {' or '.join(RUBRICS)}"),
-        (lab.requires in lab.checks, "`requires` must name one of the checks"),
+        (lab.requires in lab.checks, f"`requires` must name one of the checks: {', '.join(lab.checks)}"),
         (lab.trials and lab.public > 0 and lab.hidden > 0, "a lab needs trials, public seeds and hidden seeds"),
         (all(c.points > 0 and 0 <= c.share <= 1 for c in lab.checks.values()), "points are above 0, shares 0 to 1"),
         (all(isinstance(c, list) and c for c in lab.parameters.values()), "a parameter is a list of its choices"),

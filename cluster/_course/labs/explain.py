@@ -19,7 +19,8 @@ def replay_command(folder: str, options: Sequence[str], seed: int, rule: str = "
 
 def _replay_options(options: Sequence[str], seed: int, rule: str, order: str = "") -> list[str]:
     if order:
-        return [*options, "--order", order, "--open"]
+        # The order of a scenario is a mapping of choices, and only the rule names its trial.
+        return [*options, *(["--rule", rule] if order.startswith("{") else []), "--order", order, "--open"]
     return [*options, "--seed", str(seed), *(["--rule", rule] if rule else []), "--open"]
 
 
@@ -28,6 +29,8 @@ def five_lines(failure: Failure, folder: str, options: Sequence[str]) -> str:
 
 
 def _five_lines(failure: Failure, again: str) -> str:
+    if failure.statement:
+        return _finding(failure, again)
     rule, source = RULES[failure.rule]
     after = f", after: {failure.after}" if failure.after else ""
     when = f"at {failure.time:.3f} s of {failure.trial}, seed {failure.seed}{after}"
@@ -40,6 +43,26 @@ def _five_lines(failure: Failure, again: str) -> str:
         f"rule:   {rule} ({source})\n"
         f"again:  {again}"
     )
+
+
+def _finding(failure: Failure, again: str) -> str:
+    """Returns the failure of a scenario. It has steps and a time once it has been shrunk."""
+    run = "in a run of the search" if failure.order else f"seed {failure.seed}"
+    when = f"at {failure.time:.3f} s of {failure.trial}" if failure.time else f"in {failure.trial}"
+    seen = [f"{'' if number else 'seen:':<8}{line}" for number, line in enumerate(failure.saw.splitlines())]
+    broken, rule = f"broken: {failure.rule}: {failure.sentence}", f"rule:   {failure.statement}"
+    return "\n".join([*failure.steps, *seen, f"when:   {when}, {run}", broken, rule, f"again:  {again}"])
+
+
+def for_teacher(grade: Grade) -> list[str]:
+    """Returns the remarks that no student gets."""
+    remarks = list(grade.copies)
+    for each in grade.secrets:
+        again = replay_command(
+            grade.folder, ["--lab", grade.lab.address, *grade.options_at_home], each.seed, each.rule, each.order
+        )
+        remarks.append(f"{each.sentence} (again: {again})")
+    return remarks
 
 
 def score_text(grade: Grade, score: Score) -> str:
@@ -67,7 +90,7 @@ def repeat_command(grade: Grade, folder: str | None, seed: int, rule: str = "", 
 def remark(grade: Grade) -> str:
     """Returns the notes of a grade and the reasons for all points that it lacks, in one line."""
     if grade.error:
-        return "; ".join(["not graded: " * grade.postponed + grade.error, *grade.copies, *grade.notes])
+        return "; ".join(["not graded: " * grade.postponed + grade.error, *for_teacher(grade), *grade.notes])
     lost: dict[str, list[Score]] = {}
     for score in grade.scores:
         if not score.passed:
@@ -76,7 +99,7 @@ def remark(grade: Grade) -> str:
         f"{', '.join(s.name for s in scores)} (minus {sum(s.most - s.points for s in scores)}): {reason}"
         for reason, scores in lost.items()
     ]
-    return "; ".join([*grade.copies, *grade.notes, *costs, *by_rubric(grade)])
+    return "; ".join([*for_teacher(grade), *grade.notes, *costs, *by_rubric(grade)])
 
 
 def by_rubric(grade: Grade) -> list[str]:
@@ -115,8 +138,8 @@ def grade_text(grade: Grade, folder: str | None, explained: int | None = None) -
         lines += ["", _failure_text(grade, folder, failure)]
     if grade.search:
         lines += ["", *outcome_lines(grade.search)]
-        if found := grade.search.found:
-            lines.append(_failure_text(grade, folder, found))
+        for number, found in enumerate(grade.search.failures[:explained]):
+            lines += [""] * bool(number) + [_failure_text(grade, folder, found)]
         if unsafe := grade.search.unsafe:
             lines += ["", "search: a rule of safety is broken too:", _failure_text(grade, folder, unsafe)]
     lines += [f"\n{score.name}:\n{score.detail}" for score in grade.scores if score.detail]

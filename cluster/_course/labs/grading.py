@@ -16,10 +16,12 @@ from cluster._course.labs.definition import OTHER_RULES, Check, Lab
 from cluster._course.labs.process.client import SolutionError, one_line
 from cluster._course.labs.process.parallel import in_order
 from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, most_if_unsafe
+from cluster._course.labs.scenarios import preparing, secrecy
+from cluster._course.labs.scenarios.trial import with_steps
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Failure, Simulation, Solution, StopTrial
 from cluster._course.labs.trace import Trace
-from cluster._course.labs.trials.registry import TRIALS
+from cluster._course.labs.trials.registry import trial_of
 
 QUESTION_POINTS = 2
 _SEARCH_SECONDS = 60
@@ -69,6 +71,8 @@ class Grade:
     """The rules that the solution has broken in an unsafe way."""
     copies: Sequence[str] = ()
     """The remarks on code that equals another's. They are for the teacher alone, and cost no point."""
+    secrets: Sequence[secrecy.Secret] = ()
+    """What hidden scenarios have found, which is for the teacher alone too."""
 
     @property
     def points(self) -> int:
@@ -106,10 +110,12 @@ def play(
 ) -> Iterator[Simulation]:
     """These trials, or all of the lab, up to one in which the solution crashes."""
     for trial in trials or solution.lab.trials:
+        if secrecy.is_hidden(solution.lab, trial) and not solution.hidden:
+            continue
         sim = Simulation(solution, trial, seed, Trace() if traced else None, stop_at)
         try:
             solution.process.ask("begin", solution.files, solution.lab.imports)
-            TRIALS[trial](sim)
+            trial_of(solution.lab, trial)(sim)
         except StopTrial:
             pass
         except SolutionError as error:
@@ -128,13 +134,16 @@ class Played:
     failures: dict[str, Failure]
     error: str
     notes: list[str]
+    trial: str = ""
+    doubts: Mapping[str, str] = field(default_factory=dict)
+    figures: Mapping[str, float | str] = field(default_factory=dict)
 
 
-def _play_seed(solution: Solution, seed: int) -> list[Played]:
+def play_seed(solution: Solution, seed: int) -> list[Played]:
     trials = []
     for sim in play(solution, seed):
-        notes = _changed_globals(solution) if seed == solution.seeds[0] and not sim.error else []
-        trials.append(Played(seed, sim.judged, sim.failures, sim.error, notes))
+        notes = _changed_globals(solution) if seed in solution.seeds[:1] and not sim.error else []
+        trials.append(Played(seed, sim.judged, sim.failures, sim.error, notes, sim.trial, sim.doubts, sim.figures))
     return trials
 
 
@@ -161,7 +170,9 @@ class Tally:
         self._seeds: set[int] = set()
         self._found: dict[str, Failure] = {}
         self._unsafe: dict[str, Failure] = {}
-        self.error = ""
+        self._doubts: dict[str, str] = {}
+        self.notes: list[str] = []
+        self.error = self.error_trial = ""
         self.error_seed: int | None = None
 
     def add(self, sim: Simulation | Played) -> None:
@@ -173,7 +184,9 @@ class Tally:
             if failure.unsafe:
                 self._unsafe.setdefault(failure.rule, failure)
         if sim.error:
-            self.error, self.error_seed = sim.error, sim.seed
+            self.error, self.error_seed, self.error_trial = sim.error, sim.seed, sim.trial
+        if not secrecy.is_hidden(self._lab, sim.trial):
+            self._doubts = {**sim.doubts, **self._doubts}
 
     def search(self, solution: Solution, factor: float) -> explore.Outcome | None:
         """Runs the search and counts its failure, unless the solution has no points to lose."""
@@ -184,8 +197,9 @@ class Tally:
         except SolutionError as error:
             self.error = str(error)
             return None
-        self._count(outcome.found)
-        if outcome.found and self._lab.rubric == SAFETY and not self.unsafe():
+        for found in outcome.failures:
+            self._count(found)
+        if outcome.found and outcome.runs is None and self._lab.rubric == SAFETY and not self.unsafe():
             # The first failure ends a search, so a harmless mistake would hide one that the rubric does not let pass.
             with suppress(SolutionError):
                 outcome.unsafe = explore.search(solution, factor, SAFETY_RULES).found
@@ -201,6 +215,11 @@ class Tally:
     def unsafe(self) -> list[str]:
         """Returns the unsafely broken rules for which the lab has a check."""
         return [rule for rule in self._unsafe if self._check_of(rule) in self._lab.checks]
+
+    def seldom_judged(self) -> list[tuple[str, int]]:
+        """Returns the checks that fewer than half of the seeds have judged, each with the number of those."""
+        counts = ((name, len(self._judged.get(name, ()))) for name in self._lab.checks)
+        return [(name, judged) for name, judged in counts if 2 * judged < len(self._seeds)]
 
     def scores(self, *, hidden: bool) -> list[Score]:
         return [self._score(name, check) for name, check in self._lab.checks.items() if hidden or not check.hidden]
@@ -227,8 +246,8 @@ class Tally:
         elif not self._held(self._lab.requires):
             points, reason = 0, f"unknown until {self._lab.requires} holds"
         elif not held:
-            cause = ", since another failure ended the runs early" if self._failed else ""
-            points, reason = 0, f"unknown: no run came so far{cause}"
+            cause = ", since another failure ended the runs early" if self._failed and not self._lab.scenarios else ""
+            points, reason = 0, f"unknown: {self._doubts.get(name) or f'no run came so far{cause}'}"
         else:
             points = points_for(check, seeds - held if check.share else len(failed), seeds)
             reason = f"holds in {held} of {seeds} seeds"
@@ -239,7 +258,16 @@ class Tally:
             return Score(name, points, check.points, reason, self._example(name))
         if name in self._found:
             return Score(name, 0, check.points, "broken in an order that the search found", self._found[name])
+        if not self.error and name == self._lab.requires and name in self._doubts and not held:
+            reason = f"unknown: {self._doubts[name]}"
+        if lacking := self._lacking_for(name) if points else "":
+            return Score(name, 0, check.points, f"it counts only when {lacking} has its points", unknown=True)
         return Score(name, points, check.points, reason, unknown=unknown)
+
+    def _lacking_for(self, name: str) -> str:
+        """Returns a check that has lost points, and without which this one says nothing."""
+        needed = preparing.needs_of(self._lab, name) if self._lab.scenarios else ()
+        return next((each for each in needed if not self._score(each, self._lab.checks[each]).passed), "")
 
 
 def difference(first: Sequence[Simulation], second: Sequence[Simulation]) -> str:
@@ -270,29 +298,54 @@ def score_questions(lab: Lab, run: Sequence[Simulation], answers: Mapping[str, A
         yield Score(f"question {name}", QUESTION_POINTS * right, QUESTION_POINTS, one_line(reason), unknown=unknown)
 
 
+def tally_of(solution: Solution, seeds: Sequence[int]) -> Tally:
+    """Plays the seeds up to the first error."""
+    tally = Tally(solution.lab)
+    with closing(in_order(solution, play_seed, seeds)) as results:
+        for played in chain.from_iterable(results):
+            tally.add(played)
+            tally.notes += played.notes
+            if tally.error:
+                break
+    return tally
+
+
 def grade(
     solution: Solution, student: str, seeds: Sequence[int], answers: Mapping[str, Any], search: float = 0
 ) -> Grade:
     """Returns the grade under these seeds. The search goes `search` times as far as the lab's does."""
-    lab, tally = solution.lab, Tally(solution.lab)
-    notes: list[str] = []
-    solution = replace(solution, seeds=seeds)
-    with closing(in_order(solution, _play_seed, seeds)) as results:
-        for played in chain.from_iterable(results):
-            tally.add(played)
-            notes += played.notes
-            if tally.error:
-                break
+    lab, solution = solution.lab, replace(solution, seeds=seeds, explains=True)
+    tally = tally_of(solution, seeds)
     own: list[Simulation] = []
     if not tally.error:
         own = list(play(solution, own_seed(student), traced=True))
         again = list(play(solution, own_seed(student), traced=True))
         if error := own[-1].error or again[-1].error or difference(own, again):
+            tally.error_trial = next((sim.trial for sim in (own[-1], again[-1]) if sim.error), "")
             tally.error, tally.error_seed, own = error, own_seed(student), []
     outcome = tally.search(solution, search)
     scores = [*tally.scores(hidden=solution.hidden), *score_questions(lab, [] if tally.error else own, answers)]
-    notes = list(dict.fromkeys(notes))
-    return Grade(lab, student, "", scores, tally.error, tally.error_seed, notes, search=outcome, unsafe=tally.unsafe())
+    notes = list(dict.fromkeys(tally.notes))
+    found = Grade(lab, student, "", scores, tally.error, tally.error_seed, notes, search=outcome, unsafe=tally.unsafe())
+    return _for_student(solution, found, tally.error_trial) if lab.scenarios else found
+
+
+def _for_student(solution: Solution, grade: Grade, error_trial: str) -> Grade:
+    """Returns the grade of a lab of scenarios with the steps of its failures, and without its hidden trials."""
+    lab, scores, secrets = solution.lab, [], []
+    for score in grade.scores:
+        failure = score.failure
+        if failure and secrecy.is_hidden(lab, failure.trial):
+            secrets.append(secrecy.of_failure(failure))
+            score = replace(score, failure=None, detail=secrecy.DETAIL)
+        elif failure and not failure.order and not grade.error:
+            with suppress(SolutionError):  # a shrunk run is no part of the grade, whatever the solution does in it
+                score = replace(score, failure=with_steps(solution, failure))
+        scores.append(score)
+    if error_trial and secrecy.is_hidden(lab, error_trial):
+        secrets.append(secrecy.of_error(lab, error_trial, grade.error, grade.error_seed or 0))
+        grade = replace(grade, error=secrecy.ERROR, error_seed=None)
+    return replace(grade, scores=scores, secrets=secrets, search=secrecy.public_part(lab, grade.search))
 
 
 def _changed_globals(solution: Solution) -> list[str]:

@@ -19,6 +19,7 @@ from cluster._course.labs.definition import COURSE, OTHER_RULES, Lab
 from cluster._course.labs.grading import QUESTION_POINTS, own_seed
 from cluster._course.labs.ours import first_text
 from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, UNSAFE_WAYS, VERSION, most_if_unsafe
+from cluster._course.labs.scenarios import preparing
 from cluster._course.labs.submission import ANSWERS, FORMAT, IDENTITY, Submission, read_submission
 from cluster._course.labs.trials.registry import RULES
 
@@ -45,11 +46,8 @@ def start(
         plain = _files(lab, student, folder, {}, (), started.ours)
         _add(folder, _files(lab, student, folder, earlier, ours, [*started.ours, *noted]), plain)
     else:
-        files = _files(lab, student, folder, earlier, ours, noted)
-        with new_folder(folder) as draft:
-            for name, text in files.items():
-                (draft / name).write_text(text, encoding="utf-8")
-    return list(lab.files("skeleton", lab.parameters_of(student)))
+        write_folder(_files(lab, student, folder, earlier, ours, noted), folder)
+    return lab.written(lab.parameters_of(student))
 
 
 def started_in(folder: Path, lab: Lab) -> Submission | None:
@@ -95,13 +93,14 @@ def _files(
     if lab.rubric != POINTS:
         identity += f"rubric: {lab.rubric}\nrubric_version: {VERSION}\n"
     questions = "".join(f"\n# {text}\n{name}:\n" for name, text in lab.questions.items())
+    answers = f"# Predict the run of seed {own_seed(student)}. `lab check` corrects you.\n{questions}"
     return {
         **skeleton,
         **carried,
         **displaced,
         "README.md": _text(lab, student),
         IDENTITY: identity + f"ours: {json.dumps(noted)}\n" * bool(noted),
-        ANSWERS: f"# Predict the run of seed {own_seed(student)}. `lab check` corrects you.\n{questions}",
+        **({ANSWERS: answers} if lab.questions or not lab.scenarios else {}),
     }
 
 
@@ -115,6 +114,13 @@ def copy_lab(lab: Lab, folder: Path) -> None:
         raise UsageError("lies in the lab that is copied", place=str(folder), remedy="name a folder outside of it")
     with new_folder(folder) as draft:
         shutil.copytree(lab.folder, draft, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
+
+
+def write_folder(files: Mapping[str, str], folder: Path) -> None:
+    with new_folder(folder) as draft:
+        for name, text in files.items():
+            (draft / name).parent.mkdir(exist_ok=True)
+            (draft / name).write_text(text, encoding="utf-8")
 
 
 def require_new(folder: Path) -> None:
@@ -136,22 +142,53 @@ def new_folder(folder: Path) -> Iterator[Path]:
 def _text(lab: Lab, student: str) -> str:
     lines = [Template(read_text(lab.folder / "README.md")).safe_substitute(lab.parameters_of(student))]
     lines += ["## Points", "", "| check | points | rule | source |", "| --- | --- | --- | --- |"]
-    for name, check in lab.checks.items():
-        rule, source = RULES[name]
+    for name, rule, source in _rules(lab, student):
+        check = lab.checks[name]
         share = f", in {check.share:.0%} of the seeds" if check.share else ""
         lines.append(f"| {name} | {check.points} | {rule}{share} | {source} |")
-    lines.append(f"| questions | {QUESTION_POINTS * len(lab.questions)} | Your predictions are right | {ANSWERS} |")
+    if hidden := _hidden_points(lab):
+        lines.append(f"| hidden trials | {hidden} | Your solution passes trials that only your teacher has | |")
+    if lab.questions or not lab.scenarios:
+        points = QUESTION_POINTS * len(lab.questions)
+        lines.append(f"| questions | {points} | Your predictions are right | {ANSWERS} |")
     lines += ["", f"There are no points until {lab.requires} holds in at least one seed.", *_on_safety(lab)]
     return "\n".join([*lines, ""])
 
 
+def _rules(lab: Lab, student: str) -> Iterator[tuple[str, str, str]]:
+    """Yields the name, the rule and its source for each check that the student may know."""
+    if lab.scenarios is None:
+        yield from ((name, *RULES[name]) for name in lab.checks)
+        return
+    for trial in lab.scenarios.public():
+        each = preparing.prepared(lab, trial.name, lab.parameters_of(student))
+        source = f"{trial.file}, also in a search" if trial.search else trial.file
+        for name in each.rules:
+            needed = "" if name in each.grounded else f". It counts only with {' and '.join(each.grounded)}"
+            yield name, each.statement(name).replace("|", r"\|") + needed, source
+
+
+def _hidden_points(lab: Lab) -> int:
+    if lab.scenarios is None:
+        return 0
+    return lab.scenarios.hidden_points + sum(check.points for check in lab.checks.values() if check.hidden)
+
+
+def _unsafe_rules(lab: Lab) -> list[str]:
+    if lab.scenarios is None:
+        return [name for name in lab.checks if name in SAFETY_RULES]
+    rules = [rule for trial, rule, points in lab.scenarios.checks() if points.safety and not trial.hidden]
+    return [*rules, "the rules of safety in the hidden trials"] if _hidden_points(lab) else rules
+
+
 def _on_safety(lab: Lab) -> list[str]:
-    rules = [name for name in lab.checks if name in SAFETY_RULES]
+    rules = _unsafe_rules(lab)
     if OTHER_RULES in lab.checks:
         rules.append("an earlier lab's rule against lost writes and wrong answers")
     if lab.rubric != SAFETY or not rules:
         return []
     most = sum(check.points for check in lab.checks.values()) + QUESTION_POINTS * len(lab.questions)
+    most += lab.scenarios.hidden_points if lab.scenarios else 0
     lines = [f"A solution has at most {most_if_unsafe(most)} points if it breaks one of these: {', '.join(rules)}."]
     if ways := [f"- It {UNSAFE_WAYS[name]} ({name})." for name in lab.checks if name in UNSAFE_WAYS]:
         lines += ["The same limit applies in these cases:", "", *ways]

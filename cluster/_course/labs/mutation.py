@@ -14,12 +14,16 @@ from cluster._base.errors import UsageError
 from cluster._course.labs import grading, harmless
 from cluster._course.labs.definition import OTHER_RULES, Lab, read_files, shipped_lab, with_constants
 from cluster._course.labs.mutants import Mutant, mutants_of, with_bounded_loops
-from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.process.client import SolutionError, SolutionProcess
+from cluster._course.labs.scenarios.marks import marked_parts
+from cluster._course.labs.scenarios.preparing import students_files
 from cluster._course.labs.search import explore
 from cluster._course.labs.search.world import NO_EXCEPTION
 from cluster._course.labs.simulation import ANY_LOSS, Simulation, Solution
 
 BAR_PERCENT = 98
+_BAR_OF_SCENARIOS = 95
+"""Their search is general, and knows nothing of the lab's protocol."""
 SEEDS = 20
 """The seeds after which a mutant has survived. More would find rare failures, and cost as much for each survivor."""
 CPU_SECONDS = 1_000_000
@@ -47,6 +51,7 @@ class Mutation:
     def __init__(self, lab: Lab) -> None:
         self.lab, file = lab, lab.folder / harmless.FILE
         self.has_bar = file.exists()
+        self._bar = _BAR_OF_SCENARIOS if lab.scenarios else BAR_PERCENT
         self.entries = harmless.read_entries(file) if self.has_bar else []
         self.harmless = {mutant for entry in self.entries if entry.why for mutant in entry.mutants}
         self.sources = _own_sources(lab)
@@ -58,9 +63,10 @@ class Mutation:
         """Raises UnfairReference for a file that is not Python."""
         constants = [name.upper() for name in self.lab.parameters_of("")]
         try:
-            return [mutant for file, text in self.sources.items() for mutant in mutants_of(file, text, constants)]
+            found = [mutant for file, text in self.sources.items() for mutant in mutants_of(file, text, constants)]
         except SyntaxError as error:
             raise UnfairReference(f"{error.filename}:{error.lineno}: {error.msg}") from None
+        return _in_students_lines(self.lab, self.sources, found) if self.lab.scenarios else found
 
     def stale(self) -> Iterator[str]:
         """Yields a sentence for each entry that names a mutant which does not exist."""
@@ -123,14 +129,26 @@ class Mutation:
         text += f"{len(losses) - len(caught) - survived} harmless, {survived} survived"
         text += "".join(f"; lab {name} caught {count}" for name, count in sorted(later.items()))
         harmful = len(caught) + survived + len(set(self.mutants) - losses.keys() - self.harmless)
-        missed = 100 * survived > (100 - BAR_PERCENT) * harmful
+        missed = 100 * survived > (100 - self._bar) * harmful
         if whole and harmful:
             text += f"; {1000 * len(caught) // harmful / 10:g} % lose points"
         if not self.has_bar:
-            return "note", f"{text}; with a {harmless.FILE}, the lab must reach {BAR_PERCENT} %"
+            return "note", f"{text}; with a {harmless.FILE}, the lab must reach {self._bar} %"
         if missed or whole:
-            return "FAIL" if missed else "ok", f"{text}; the bar is {BAR_PERCENT} %"
+            return "FAIL" if missed else "ok", f"{text}; the bar is {self._bar} %"
         return "note", f"{text}; only a run of all mutants can reach the bar"
+
+
+def _in_students_lines(lab: Lab, sources: Mapping[str, str], mutants: Iterable[Mutant]) -> list[Mutant]:
+    """Students write the marked lines, and the whole of a module that only those import."""
+    own, skeleton = students_files(lab), lab.files("skeleton", lab.parameters_of(""))
+    marked = {file: set(chain(*marked_parts(text, file))) for file, text in sources.items()}
+
+    def is_written(mutant: Mutant) -> bool:
+        name = PurePosixPath(mutant.file).name
+        return name in own and (name not in skeleton or mutant.line in marked[mutant.file])
+
+    return list(filter(is_written, mutants))
 
 
 def _own_sources(lab: Lab) -> dict[str, str]:
@@ -216,7 +234,10 @@ class _Judge:
         return loss
 
     def _searched(self, text: str, process: SolutionProcess) -> Loss | None:
-        found = explore.search(self._solution(text, process, 0), 1).found
+        try:
+            found = explore.search(self._solution(text, process, 0), 1).found
+        except SolutionError as error:
+            return Loss(self._lab.name, True, str(error))
         if found is None:
             return None
         reason = f"{explore.check_of(self._lab, found.rule)}: {found.sentence}"

@@ -18,6 +18,8 @@ from cluster._course.labs import sealed
 from cluster._course.labs.archives import files_below, zipped
 from cluster._course.labs.definition import PARTS, Lab, read_files, read_mapping, shipped_lab
 from cluster._course.labs.ours import sources
+from cluster._course.labs.scenarios.fields import without_hidden
+from cluster._course.labs.scenarios.marks import abridged
 
 _ROOT = Path(__file__).parents[3]
 _PACKAGES = ("capstan", "cluster", "nodes", "store")
@@ -72,8 +74,25 @@ def _course(labs: Sequence[Lab], rubric: str) -> dict[str, bytes]:
 def _without_solution(lab: Lab, place: str, rubric: str) -> dict[str, bytes]:
     """Returns only the files that a check needs. The comments in lab.yaml are the teacher's own, and stay out."""
     stated = read_mapping(lab.folder / "lab.yaml") | ({"rubric": rubric} if rubric else {})
-    definition = yaml.safe_dump(stated, sort_keys=False, allow_unicode=True).encode()
-    return {f"{place}/lab.yaml": definition, **dict(files_below(lab.folder / "skeleton", f"{place}/skeleton"))}
+    skeleton = dict(files_below(lab.folder / "skeleton", f"{place}/skeleton"))
+    if lab.scenarios:
+        stated = without_hidden(stated, lab.scenarios)
+        skeleton = {f"{place}/skeleton/{name}": text.encode() for name, text in _abridged_files(lab)}
+    return {f"{place}/lab.yaml": yaml.safe_dump(stated, sort_keys=False, allow_unicode=True).encode(), **skeleton}
+
+
+def _abridged_files(lab: Lab) -> Iterator[tuple[str, str]]:
+    """Yields the skeleton of a lab of scenarios, with its variants, before any parameter is filled in."""
+    first = lab.parameters_of("")
+    variants = [first | {name: value} for name, values in lab.parameters.items() for value in values]
+    public = {name for parameters in (first, *variants) for name in lab.files("skeleton", parameters)}
+    for inside in dict.fromkeys(
+        ["", *(f"{value}/" for values in lab.parameters.values() for value in values if value)]
+    ):
+        if (folder := lab.folder / "reference" / inside).is_dir():
+            yield from (
+                (inside + name, abridged(text, name)) for name, text in read_files(folder).items() if name in public
+            )
 
 
 def _earlier_solutions(labs: Sequence[Lab]) -> dict[str, set[str]]:

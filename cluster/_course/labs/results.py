@@ -12,7 +12,7 @@ from xml.etree import ElementTree
 
 from cluster._base.errors import UsageError
 from cluster._base.spreadsheet import cell
-from cluster._course.labs.explain import by_rubric, headline, remark, repeat_command, score_text
+from cluster._course.labs.explain import by_rubric, for_teacher, headline, remark, repeat_command, score_text
 from cluster._course.labs.grading import Grade
 
 CLASSROOM_VARIABLES = {
@@ -47,8 +47,9 @@ def gradescope(grade: Grade) -> str:
         }
         for number, score in enumerate(grade.scores, 1)
     ]
-    if grade.copies:
-        tests.append({"name": "remarks on copies", "output": "\n".join(grade.copies), "visibility": "hidden"})
+    if remarks := for_teacher(grade):
+        name = "remarks on copies and hidden trials" if grade.secrets else "remarks on copies"
+        tests.append({"name": name, "output": "\n".join(remarks), "visibility": "hidden"})
     again = [] if grade.error_seed is None else [f"again: {repeat_command(grade, None, grade.error_seed)}"]
     result = {
         "score": grade.points,

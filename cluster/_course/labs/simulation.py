@@ -47,6 +47,8 @@ class Solution:
     rubric_version: int = VERSION
     lab_version: int | None = None
     """The version of the lab whose text the student got, if the folder tells it."""
+    explains: bool = False
+    """Whether a student will read its failures, which are then shrunk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +68,8 @@ class Failure:
     """The steps of that order, as numbered sentences."""
     unsafe: bool = False
     """Whether it can lose a write or give a wrong answer. The other failures only delay or waste."""
+    statement: str = ""
+    """What the rule demands and where it is written, if the trial is a scenario."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +100,8 @@ class Simulation:
         self.failures: dict[str, Failure] = {}
         """The first unsafe failure of each rule, or else its first, in the order of time."""
         self.judged: set[str] = set()
+        self.doubts: dict[str, str] = {}
+        """Why a rule could not be judged, where the trial can tell."""
         self.only: Collection[str] | None = None
         """If not None, other rules are not judged."""
         self.figures: dict[str, float | str] = {}

@@ -22,6 +22,7 @@ from cluster._course.labs.ours import imported, with_ours
 from cluster._course.labs.process.client import SolutionProcess, one_line
 from cluster._course.labs.process.signals import ATTEMPTS, KilledError
 from cluster._course.labs.rubrics import POINTS, RUBRICS, SAFETY, VERSION
+from cluster._course.labs.scenarios.handed_out import needed_by
 from cluster._course.labs.search import sweep
 from cluster._course.labs.simulation import Solution
 
@@ -84,10 +85,10 @@ class Submission:
 
     def problem(self, lab: Lab, parameters: Mapping[str, Any]) -> str:
         """Returns why the hand-in, or a file of it that the lab needs, cannot be read, or ""."""
-        needed = lab.files("skeleton", parameters)
+        needed = lab.written(parameters)
         if problem := self.error or next(filter(None, map(self.unreadable.get, needed)), ""):
             return problem
-        if needed and not needed.keys() & self.files.keys():
+        if needed and self.files.keys().isdisjoint(needed):
             return one_line(f"there is no {' and no '.join(needed)}; the files are {', '.join(self._seen) or 'none'}")
         return ""
 
@@ -114,7 +115,7 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     except UsageError as error:
         return Submission(place, {}, "", name, str(error), anonymous=True)
     notes = _notes_on_choice(hand_in, inside, others)
-    for wanted in lab.files("skeleton", lab.parameters_of("")) if lab else ():
+    for wanted in lab.written(lab.parameters_of("")) if lab else ():
         copies = [other for other in sources if _COPY.sub("", other.lower()) == wanted]
         if wanted not in sources and len(copies) == 1:
             sources[wanted] = sources.pop(copies[0])
@@ -196,7 +197,7 @@ def _searched(hand_in: HandIn, wanted: set[str]) -> Tree:
 
 def _solution_folder(hand_in: HandIn, lab: Lab | None) -> tuple[Name, dict[str, File], list[Name]]:
     """Returns the folder that holds the solution, its source files, and deeper folders that would have done too."""
-    wanted = set(lab.files("skeleton", lab.parameters_of(""))) if lab else {IDENTITY}
+    wanted = set(lab.written(lab.parameters_of(""))) if lab else {IDENTITY}
     tree = _searched(hand_in, wanted)
     folders: dict[Name, dict[str, File]] = defaultdict(dict)
     for path, file in tree.items():
@@ -283,7 +284,10 @@ def _grade_once(
             submission = replace(submission, chosen=best_fit(lab, submission.files, parameters, known, wrap))
             parameters = submission.parameters(lab, student)
         notes += _notes_on_identity(lab, submission, student)
-        seconds = grading.cpu_seconds(len(seeds) * lab.effort, search if lab.search else 0)
+        notes += _notes_on_given_files(lab, submission.files, parameters)
+        seconds = grading.cpu_seconds(
+            len(seeds) * lab.cost, lab.search_cost * (max(search, 1) if lab.scenarios else search)
+        )
         with SolutionProcess(seconds, wrap) as process:
             files, version = with_ours(lab, submission.files, parameters), submission.rubric_version
             solution = Solution(lab, files, parameters, process, hidden, jobs=jobs, rubric_version=version)
@@ -320,6 +324,15 @@ def _notes_on_lab(lab: Lab, submission: Submission) -> list[str]:
     if submission.lab and Path(submission.lab).name != lab.name:
         return [one_line(f"the folder was started for lab {Path(submission.lab).name}")]
     return []
+
+
+def _notes_on_given_files(lab: Lab, files: Mapping[str, str], parameters: Mapping[str, Any]) -> list[str]:
+    if lab.scenarios is None:
+        return []
+    skeleton = lab.files("skeleton", parameters)
+    own = needed_by(lab.written(parameters), skeleton)
+    changed = [name for name, text in skeleton.items() if name not in own and files.get(name, text) != text]
+    return [f"the trials have used the lab's own {' and '.join(changed)}, and not the folder's"] if changed else []
 
 
 def _notes_on_identity(lab: Lab, submission: Submission, student: str) -> list[str]:

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import closing
+from dataclasses import replace
+from itertools import chain
 from math import gcd
 from statistics import median
 
@@ -11,6 +14,8 @@ from cluster._base.errors import UsageError
 from cluster._course.labs import grading
 from cluster._course.labs.definition import OTHER_RULES, Lab, WrongSolution, edited
 from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.process.parallel import in_order
+from cluster._course.labs.scenarios.handed_out import entry_points
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 
@@ -31,20 +36,26 @@ Line = tuple[bool, str]
 """Whether it is as it should be, and what was found."""
 
 
-def verify(lab: Lab, seeds: int, sets: int) -> Iterator[Line]:
+def verify(lab: Lab, seeds: int, sets: int, jobs: int = 1) -> Iterator[Line]:
     """Each seed and each set is another student's, with other parameters."""
     place = f"{lab.folder / 'wrong.yaml'}"
     for name, wrong in lab.wrong.items():
         _validate(lab, wrong, f"{place}: {name}")
     searches = sum(wrong.search for wrong in lab.wrong.values()) * SEARCHED_SETS
-    with SolutionProcess(grading.cpu_seconds((seeds + sets * lab.hidden) * lab.effort, searches)) as process:
-        yield from _reference(lab, process, seeds)
-        if searches:
-            yield _searched_reference(_solution(lab, process, "reference", 0), min(1, seeds / lab.hidden))
-        empty = grading.grade(_solution(lab, process, "skeleton", 0), "0", [0], {})
-        explained = any(score.failure for score in empty.scores) and not empty.error
-        yield explained and not empty.points, f"skeleton: {empty.error or f'{empty.points} points'}"
-        if not lab.wrong:
+    searches += SEARCHED_SETS if lab.scenarios else 0
+    seconds = grading.cpu_seconds((seeds + sets * lab.hidden) * lab.cost, searches * lab.search_cost)
+    with SolutionProcess(seconds) as process:
+        yield from _reference(lab, process, seeds, jobs)
+        if searches and lab.search:
+            reference = replace(_solution(lab, process, "reference", 0), jobs=jobs)
+            yield _searched_reference(reference, min(1, seeds / lab.hidden))
+        if lab.scenarios:
+            yield from _without_work(lab, process, jobs)
+        else:
+            empty = grading.grade(_solution(lab, process, "skeleton", 0), "0", [0], {})
+            explained = any(score.failure for score in empty.scores) and not empty.error
+            yield explained and not empty.points, f"skeleton: {empty.error or f'{empty.points} points'}"
+        if not lab.wrong and not lab.scenarios:
             yield False, "there are no wrong solutions"
         for name, wrong in lab.wrong.items():
             students = range(min(sets, SEARCHED_SETS) if wrong.search else sets)
@@ -53,6 +64,23 @@ def verify(lab: Lab, seeds: int, sets: int) -> Iterator[Line]:
             good = caught >= CAUGHT_SHARE * len(found)
             example = next(text for ok, text in found if ok == good)
             yield good, f"{name}: caught by {wrong.check} in {caught} of {len(found)} sets: {example}"
+
+
+def _without_work(lab: Lab, process: SolutionProcess, jobs: int) -> Iterator[Line]:
+    """A skeleton may have no points only because it raises. So hosts that do nothing are tried too."""
+    assert lab.scenarios is not None
+    skeleton, idle = replace(_solution(lab, process, "skeleton", 0), jobs=jobs), dict[str, str]()
+    for file, function in entry_points(skeleton.files, lab.scenarios, lab.scenarios.public()):
+        idle[file] = idle.get(file, "") + f"async def {function}(host, **arguments):\n    pass\n"
+    for name, solution in (("skeleton", skeleton), ("hosts that do nothing", replace(skeleton, files=idle))):
+        tally = grading.tally_of(solution, range(lab.public))
+        earning = [score for score in tally.scores(hidden=True) if score.points]
+        if earning:
+            remedy = "let `requires` name a check that only a working solution passes"
+            points, names = sum(score.points for score in earning), ", ".join(score.name for score in earning)
+            yield False, f"{name}: {points} points, for {names}; {remedy}"
+        else:
+            yield True, f"{name}: 0 points" + (f" ({tally.error})" if tally.error else "")
 
 
 def _validate(lab: Lab, wrong: WrongSolution, place: str) -> None:
@@ -74,24 +102,31 @@ def _solution(
     return Solution(lab, edited(lab.files(part, parameters), replace or {}, lab.name), parameters, process, True)
 
 
-def _reference(lab: Lab, process: SolutionProcess, seeds: int) -> Iterator[Line]:
+def _play_reference(solution: Solution, seed: int) -> list[grading.Played]:
+    return grading.play_seed(_solution(solution.lab, solution.process, "reference", seed), seed)
+
+
+def _reference(lab: Lab, process: SolutionProcess, seeds: int, jobs: int = 1) -> Iterator[Line]:
     tally = grading.Tally(lab)
     figures: dict[str, list[float | str]] = {name: [] for name in lab.questions}
-    for seed in range(seeds):
-        for sim in grading.play(_solution(lab, process, "reference", seed), seed):
-            tally.add(sim)
-            for name, value in sim.figures.items():
+    with closing(in_order(Solution(lab, {}, {}, process, jobs=jobs), _play_reference, range(seeds))) as results:
+        for played in chain.from_iterable(results):
+            tally.add(played)
+            for name, value in played.figures.items():
                 figures.setdefault(name, []).append(value)
-        if tally.error:
-            yield False, f"reference, student and seed {seed}: {tally.error}"
-            return
+            if tally.error:
+                yield False, f"reference, student and seed {played.seed}: {tally.error}"
+                return
     lost = [score for score in tally.scores(hidden=True) if not score.passed]
     for score in lost:
         example = f"; student and seed {score.failure.seed}: {score.failure.sentence}" if score.failure else ""
         yield False, f"reference: {score.name} {score.reason}{example}"
     if not lost:
         yield True, f"reference: full points on {seeds} seeds"
-    for name, values in figures.items():
+    for name, held in tally.seldom_judged() if lab.scenarios and not lost else ():
+        remedy = "a student whose seeds all miss it would get no points for it"
+        yield False, f"reference: only {held} of {seeds} seeds test {name}; {remedy}"
+    for name, values in figures.items() if lab.questions or not lab.scenarios else ():
         numbers = [value for value in values if not isinstance(value, str)]
         spread = f"{min(numbers):g} to {max(numbers):g}, median {median(numbers):g}" if numbers else ""
         answered = len(values) >= seeds or name not in lab.questions
@@ -101,6 +136,8 @@ def _reference(lab: Lab, process: SolutionProcess, seeds: int) -> Iterator[Line]
 def _searched_reference(solution: Solution, factor: float) -> Line:
     outcome = explore.search(solution, factor)
     problem = outcome.found.sentence if outcome.found else outcome.doubt
+    if outcome.found and solution.lab.scenarios:
+        problem = f"the search breaks {outcome.found.rule}: {problem}; hunt in {outcome.found.trial}.yaml to see how"
     return not problem, f"reference: {problem or 'the search finds nothing'}"
 
 
@@ -109,7 +146,8 @@ def _says(wrong: WrongSolution, sentence: str) -> bool:
 
 
 def _catch_by_search(solution: Solution, wrong: WrongSolution) -> Line:
-    failure = explore.search(solution, 1).found
+    failures = explore.search(solution, 1).failures
+    failure = min(failures, key=lambda each: each.rule != wrong.check, default=None)
     if failure is None:
         return False, "it keeps its points"
     if explore.check_of(solution.lab, failure.rule) != wrong.check:

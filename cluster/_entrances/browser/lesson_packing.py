@@ -15,6 +15,7 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
+from cluster._base.user_modules import imports_in
 from cluster._entrances.browser.lessons import ENGINES, MOST_HOSTS, Origin, Packed
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import own_programs, writer
@@ -140,11 +141,7 @@ def _imports(source: str, file: Path) -> Iterator[tuple[str, int]]:
         tree = ast.parse(source)
     except SyntaxError as error:  # the rehearsal has not imported it
         raise UsageError(error.msg, place=f"{file}:{error.lineno}") from None
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from ((each.name.partition(".")[0], node.lineno) for each in node.names)
-        elif isinstance(node, ast.ImportFrom) and node.module:
-            yield node.module.partition(".")[0], node.lineno
+    return imports_in(tree)
 
 
 def _require_same_run(packed: Packed, original: Scenario) -> None:

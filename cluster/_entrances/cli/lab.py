@@ -6,7 +6,6 @@ import getpass
 import math
 import os
 import re
-import webbrowser
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -18,17 +17,14 @@ import click
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, program
-from cluster._course.labs import explain, grading, handout, results
+from cluster._course.labs import explain, handout, results
 from cluster._course.labs.autograder import autograder_zip, grader_zip
 from cluster._course.labs.definition import Lab, is_source, load_lab, shipped_folders, shipped_lab
 from cluster._course.labs.handins import exports
-from cluster._course.labs.ours import with_ours
-from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.process.parallel import usable_cores
-from cluster._course.labs.search import explore
-from cluster._course.labs.simulation import Solution
+from cluster._course.labs.scenarios import marks, new_lab
 from cluster._course.labs.submission import IDENTITY, Submission, grade_submission, read_submission, submission_of
-from cluster._entrances.cli import exit_status, lab_options
+from cluster._entrances.cli import exit_status, lab_options, lab_replay
 from cluster._entrances.cli.lab_grade import grade_command
 from cluster._entrances.cli.lab_options import (
     COUNT,
@@ -55,7 +51,7 @@ from cluster._library.spec.option_names import renamed
 
 KEY_BYTES, INPUT, HAND_IN = lab_options.KEY_BYTES, lab_options.INPUT, lab_options.HAND_IN
 EXPLAINED = 2
-TRACE_LINES = 12
+TRACE_LINES = lab_replay.TRACE_LINES
 PATH = click.Path(path_type=Path)
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 _FACTOR = click.FloatRange(0, 10)
@@ -101,6 +97,7 @@ def start_command(
     if started := handout.started_in(folder, lab):
         student, rubric = student or started.student, rubric or started.rubric
     lab = replace(lab, rubric=rubric or lab.rubric)
+    lab_options.require_rubric(lab, rubric)
     student = student or (own.student if own and not own.anonymous else getpass.getuser())
     carried, ours_before = (own.files, own.ours) if own else ({}, ())
     files = handout.start(lab, student, folder, earlier=carried, ours=ours, _ours_before=ours_before)
@@ -214,7 +211,7 @@ def check_command(
     )
     submission = replace(submission if name else submission_of(hand_in, lab), chosen=_parameters(lab, chosen))
     if alone:
-        return _replay(lab, submission, student, seed or 0, rule, show, order)
+        return lab_replay.replay(lab, submission, student, lab_replay.Replay(seed or 0, rule, order, show))
     if search and not lab.search:
         raise UsageError(f"lab {lab.name} has no search", place="--search")
     public, jobs = range(seeds or lab.public), jobs or len(usable_cores())
@@ -235,43 +232,6 @@ def _parameters(lab: Lab, pairs: Sequence[str]) -> dict[str, object]:
         remedy = f"one of {', '.join(choices)}" if choices else "it has no parameters"
         raise UsageError(f"lab {lab.name} has no {unknown!r}", place="--parameter", remedy=remedy)
     return dict(choices[pair] for pair in pairs)
-
-
-def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str, show: bool, order: str | None) -> int:
-    from cluster._course.labs.page import render_trial
-
-    folder, options = submission.folder, submission.options(lab, student)
-    parameters = submission.parameters(lab, student)
-    if problem := submission.problem(lab, parameters):
-        raise UsageError(problem)
-    steps: list[str] = []
-    with SolutionProcess(grading.cpu_seconds(lab.effort)) as process:
-        solution = Solution(lab, with_ours(lab, submission.files, parameters), parameters, process)
-        if order is None:
-            sims, clean = list(grading.play(solution, seed, traced=True)), f"no rule is broken under seed {seed}"
-        else:
-            played, steps = explore.replay(solution, order)
-            sims, clean = [played], "no rule is broken in this order"
-    found = [(sim, failure) for sim in sims for failure in grading.failures_of(sim)]
-    sim, failure = min(found, key=lambda pair: pair[1].rule != rule, default=(sims[-1], None))
-    assert sim.trace is not None
-    if failure or sim.error:
-        end = sim.trace.failed_at[failure.rule] if failure else None
-        click.echo("".join(f"{line[:300]}\n" for line in sim.trace.lines[:end][-TRACE_LINES:]))
-    if failure:
-        click.echo(explain.five_lines(failure, str(folder), options))
-    if sims[-1].error or not failure:
-        click.echo("\n".join([*steps, sims[-1].error or clean]))
-    trace, page = (folder / n if folder.is_dir() else Path(f"{folder}.{n}") for n in ("trace.txt", "report.html"))
-    lines = [line for each in sims if each.trace for line in (f"== {each.trial}", *each.trace.lines, "")]
-    replace_file(trace, "\n".join(lines).encode(), sync=False)
-    again = explain.replay_command(str(folder), options, seed, rule, order or "")
-    replace_file(page, render_trial(sim, again).encode(), sync=False)
-    address = f"{page.resolve().as_uri()}#t={failure.time if failure else sim.now:.6f}"
-    click.echo(f"\nevery call: {trace}\nthe page:   {address}")
-    if show:
-        webbrowser.open(address)
-    return 2 if sims[-1].error else int(bool(failure))
 
 
 @lab_command.command("gradescope")
@@ -310,7 +270,9 @@ def gradescope_command(
     if challenge:
         data = _challenge_zip(challenge, key, start, build, packages)
     else:
-        data = autograder_zip(teachers_lab(name), key, rubric or "")
+        lab = teachers_lab(name)
+        lab_options.require_rubric(lab, rubric)
+        data = autograder_zip(lab, key, rubric or "")
     replace_file(file, data, 0o600)
     click.echo(f"{file} holds your key{' and the references' * (not challenge)}: upload it, and give it to no student")
 
@@ -329,11 +291,22 @@ def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages:
 
 @lab_command.command("new")
 @click.argument("folder", type=PATH)
-@renamed("--template", "name", was="--from", default="2", show_default=True, help="The lab to begin with.")
-def new_command(folder: Path, name: str) -> None:
-    """Begin a lab of your own as a copy of another."""
-    handout.copy_lab(teachers_lab(name), folder)
-    click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
+@renamed("--template", "name", was="--from", default="", help="Copy this lab; by default lab 2.")
+@click.option(
+    "--scenario", "scenarios", type=INPUT, multiple=True, help="Make the lab from this scenario with own hosts."
+)
+@click.option("--given", metavar="KIND", multiple=True, help="With --scenario: students do not write these hosts.")
+def new_command(folder: Path, name: str, scenarios: Sequence[Path] = (), given: Sequence[str] = ()) -> None:
+    """Begin a lab of your own, from scenarios or as a copy of another."""
+    if name if scenarios else given:
+        raise UsageError("--given goes with --scenario, and --template goes without it")
+    if scenarios:
+        handout.write_folder(new_lab.files_of_new_lab(scenarios, given), folder)
+        click.echo(f"In {folder / 'reference'}, put what students write between `{marks.BEGIN}` and `{marks.END}`.")
+        click.echo(f"Write the task in {folder / 'README.md'}, divide the points in {folder / 'lab.yaml'}, and run")
+    else:
+        handout.copy_lab(teachers_lab(name or "2"), folder)
+        click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
     click.echo(f"    {command_line('lab', 'verify', folder)}")
 
 

@@ -39,6 +39,7 @@ from cluster._entrances.cli.lab_options import (
     lab_option,
     require_folders,
     require_not_inputs,
+    require_rubric,
     rubric_option,
     run_option,
     student_option,
@@ -115,6 +116,8 @@ def grade_command(
         lab = lab_of(CHALLENGES[challenge])
     else:
         lab = checked_lab(name) if name else _common_lab([submission_of(hand_in, None) for hand_in in hand_ins])
+    _require_whole(lab)
+    require_rubric(lab, rubric)
     rows = rows_of(lab, hand_ins, listed, student)
     if listed:
         require_matches(rows, listed, trusts_export=trust_export or not upload)
@@ -141,6 +144,12 @@ def grade_command(
     if way_back:
         click.echo("\n".join(["", *way_back.write(rows, grades)]))
     return max(map(exit_status.of_grade, grades))
+
+
+def _require_whole(lab: Lab) -> None:
+    if lab.scenarios and lab.scenarios.hidden_points:
+        remedy = "grade with the teacher's folder of the lab, and not with the package for students"
+        raise UsageError("lacks its hidden trials", place=f"lab {lab.name}", remedy=remedy)
 
 
 def _require_scale(out_of: float | None, upload: Path | None) -> None:
@@ -177,10 +186,12 @@ def _show(grade: grading.Grade, *, is_alone: bool) -> None:
     """Prints a grade. That of a hand-in that is graded alone can be sent to its student, so copies are kept apart."""
     if is_alone:
         click.echo(explain.grade_text(grade, None))
-        click.echo("".join(f"For the teacher: {remark}.\n" for remark in grade.copies), err=True, nl=False)
+        click.echo(
+            "".join(f"For the teacher: {remark}.\n" for remark in explain.for_teacher(grade)), err=True, nl=False
+        )
     else:
         headline = f"{grade.folder}: {explain.headline(grade)}".removeprefix(": ")
-        click.echo("; ".join([headline, *explain.by_rubric(grade), *grade.copies, *grade.notes]))
+        click.echo("; ".join([headline, *explain.by_rubric(grade), *explain.for_teacher(grade), *grade.notes]))
 
 
 def _write_results(

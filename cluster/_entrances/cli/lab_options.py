@@ -11,6 +11,7 @@ from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab, find_lab
 from cluster._course.labs.process.client import one_line
 from cluster._course.labs.rubrics import RUBRICS
+from cluster._course.labs.scenarios import preparing
 from cluster._course.labs.submission import IDENTITY
 from cluster._course.labs.trials.registry import validate
 from cluster._course.maelstrom.challenges import CHALLENGES
@@ -86,6 +87,12 @@ def teachers_lab(name: str) -> Lab:
         remedy = "teachers need the whole Capstan, and not the package for students"
         raise UsageError("has no folder reference", place=f"lab {lab.name}", remedy=remedy)
     return lab
+
+
+def require_rubric(lab: Lab, rubric: str | None) -> None:
+    """Raises UsageError if the rubric would make no difference, because the lab does not say what is unsafe."""
+    if lab.scenarios and rubric:
+        preparing.require_rubric(lab, rubric)
 
 
 def require_not_inputs(outputs: Sequence[Path | None], inputs: Sequence[Path | None]) -> None:

@@ -13,7 +13,7 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import shipped_folders
 from cluster._course.labs.package import students_wheel
-from cluster._entrances.cli.lab_options import rubric_option, teachers_lab
+from cluster._entrances.cli.lab_options import require_rubric, rubric_option, teachers_lab
 
 
 @click.command("pack")
@@ -25,6 +25,8 @@ def pack_command(names: Sequence[str], rubric: str | None, out: Path) -> None:
     if not out.is_dir():
         raise UsageError("there is no such folder", place=str(out), remedy="name a folder; the file's name is fixed")
     labs = [teachers_lab(name) for name in names or map(str, shipped_folders())]
+    for lab in labs:
+        require_rubric(lab, rubric)
     name, data = students_wheel(labs, rubric or "", int(f"{datetime.now(UTC):%Y%m%d%H%M%S}"))
     replace_file(out / name, data, 0o644)
     click.echo(

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import click
@@ -10,17 +12,19 @@ import click
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._course.labs import harmless
-from cluster._course.labs.definition import shipped_folders
+from cluster._course.labs.definition import Lab, shipped_folders
 from cluster._course.labs.mutants import Mutant
 from cluster._course.labs.mutation import CPU_SECONDS, SEEDS, Finding, Loss, Mutation, UnfairReference
 from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.process.parallel import in_order, usable_cores
+from cluster._course.labs.simulation import Solution
 from cluster._course.labs.verify import verify
 from cluster._entrances.cli.lab_options import COUNT, teachers_lab
 
 
 @click.command("verify")
 @click.argument("names", metavar="[LAB]...", nargs=-1)
-@click.option("--seeds", type=COUNT, default=1000, show_default=True, help="Seeds to play with the reference.")
+@click.option("--seeds", type=COUNT, help="Seeds to play with the reference; by default 1000, or 200 of scenarios.")
 @click.option(
     "--sets", type=COUNT, default=100, show_default=True, help="Sets of hidden seeds for each wrong solution."
 )
@@ -37,7 +41,7 @@ from cluster._entrances.cli.lab_options import COUNT, teachers_lab
 )
 def verify_command(
     names: Sequence[str],
-    seeds: int,
+    seeds: int | None,
     sets: int,
     mutant_seeds: int = SEEDS,
     mutants_only: bool = False,
@@ -59,7 +63,7 @@ def verify_command(
     status = 0
     for lab, mutation in [(lab, None if no_mutants else Mutation(lab)) for lab in labs]:
         click.echo(f"lab {lab.name}")
-        for good, text in () if mutants_only else verify(lab, seeds, sets):
+        for good, text in () if mutants_only else verify(lab, seeds or _usual_seeds(lab), sets, _jobs(lab)):
             status |= _print(("ok" if good else "FAIL", text))
         if mutation:
             try:
@@ -68,6 +72,15 @@ def verify_command(
             except UnfairReference as error:
                 status |= _print(("FAIL" if mutation.has_bar or mutants_only else "note", f"no mutants: {error}"))
     return status
+
+
+def _usual_seeds(lab: Lab) -> int:
+    return 200 if lab.scenarios else 1000
+
+
+def _jobs(lab: Lab) -> int:
+    """A run of a scenario is long enough to repay further processes."""
+    return len(usable_cores()) if lab.scenarios else 1
 
 
 def _print(finding: Finding) -> bool:
@@ -84,19 +97,15 @@ def _play(mutation: Mutation, seeds: int, only: Sequence[str], file: Path | None
     for text in mutation.stale():
         yield "FAIL", text
     losses: dict[Mutant, Loss | None] = {}
+    chosen = mutation.mutants if earlier is None else earlier
+    chosen = [mutant for mutant in chosen if not only or any(text in mutant.place for text in only)]
     with SolutionProcess(CPU_SECONDS) as process:
-        for mutant in mutation.mutants if earlier is None else earlier:
-            if only and not any(text in mutant.place for text in only):
-                continue
-            try:
-                loss = mutation.play(mutant, process, seeds)
-                if not loss and mutant not in mutation.harmless:
-                    loss = mutation.search(mutant, process)
-            except (UnfairReference, UsageError):
-                raise
-            except Exception as error:  # a student with this mistake would get a traceback and no grade
-                yield "FAIL" if mutation.has_bar else "note", f"a trial raises {error!r} with {mutant}"
-            else:
+        player = Solution(mutation.lab, {}, {}, process, jobs=_jobs(mutation.lab))
+        with closing(in_order(player, partial(_loss_of, mutation, seeds), chosen)) as results:
+            for mutant, loss in zip(chosen, results, strict=True):
+                if isinstance(loss, str):
+                    yield "FAIL" if mutation.has_bar else "note", f"a trial raises {loss} with {mutant}"
+                    continue
                 losses[mutant] = loss
                 if not loss and mutant not in mutation.harmless:
                     yield "note", f"survived: {mutant}"
@@ -108,6 +117,17 @@ def _play(mutation: Mutation, seeds: int, only: Sequence[str], file: Path | None
         entries = f"their entries are in {file}" if file else f"these are their entries:\n{harmless.as_entries(found)}"
         yield "note", f"give each survivor a case, or a reason in {harmless.FILE}; {entries.rstrip()}"
     yield from mutation.report(losses)
+
+
+def _loss_of(mutation: Mutation, seeds: int, player: Solution, mutant: Mutant) -> Loss | str | None:
+    """Returns None for a survivor, and a text if the grader itself has raised an exception."""
+    try:
+        loss = mutation.play(mutant, player.process, seeds)
+        return loss if loss or mutant in mutation.harmless else mutation.search(mutant, player.process)
+    except (UnfairReference, UsageError):
+        raise
+    except Exception as error:  # a student with this mistake would get a traceback and no grade
+        return repr(error)
 
 
 def _earlier_survivors(mutation: Mutation, file: Path) -> list[Mutant]:

@@ -18,7 +18,8 @@ from cluster._experiments.checkers.message_counts import is_among
 from cluster._experiments.checkers.observation import observation_of
 from cluster._experiments.checkers.options import resolve
 from cluster._experiments.execution.observer import KINDS
-from cluster._experiments.execution.user_program import ProgramError, UserProgram, absence
+from cluster._experiments.execution.program_start import start_program
+from cluster._experiments.execution.user_program import ProgramError, absence
 from cluster._experiments.execution.workloads.own_protocol import describe_line, one_line, parse_line, request_for
 from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.history.absences import absences_by_host
@@ -74,7 +75,7 @@ def _options(check: CheckSpec) -> dict[str, Any]:
 
 
 def _ask(options: Mapping[str, Any], folder: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    with closing(UserProgram(options["run"], folder, given)) as program:
+    with closing(start_program(options["run"], folder, given)) as program:
         lines = program.all_lines(options["within"], 1)
     if not lines:
         raise ProgramError("it ended without writing an answer to its standard output")

@@ -21,6 +21,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from cluster._base import memory_folders
 from cluster._base.added_hosts import rule_name
 from cluster._base.errors import OwnCodeError, UsageError
 from cluster._base.printable import printable
@@ -80,7 +81,7 @@ def _load(check: CheckSpec, folder: str, write: Callable[[str], None], now: Call
     options = resolve({**state_rules.CHECKS[check.check].options, "cluster": clusters.OPTION}, check.options, "")
     file, _, function = options["run"].rpartition(":")
     path = Path(folder, file).absolute()
-    if not path.is_file():
+    if not memory_folders.is_file(path):
         remedy = "give its path from the scenario's folder"
         raise UsageError(f"there is no file {file} in {folder or '.'}", place=check.place, remedy=remedy)
     name = rule_name(options)

@@ -16,8 +16,10 @@ import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from pathlib import Path
 from typing import IO, Any
 
+from cluster._base import memory_folders
 from cluster._experiments.execution.function_server import FunctionCall, environment
 from cluster._experiments.execution.workloads.own_protocol import MAX_LINE, describe_line, one_line
 from cluster._experiments.scenario.model import Program
@@ -44,7 +46,7 @@ def absence(program: Program, folder: str) -> str:
     """Returns why the program cannot be found, or ""."""
     if isinstance(program, str):
         file = program.rpartition(":")[0]
-        return "" if os.path.isfile(os.path.join(folder, file)) else f"there is no file {file} in {folder or '.'}"
+        return "" if memory_folders.is_file(Path(folder, file)) else f"there is no file {file} in {folder or '.'}"
     name = with_interpreter(program, folder)[0]
     return "" if shutil.which(os.path.join(folder, name) if "/" in name else name) else f"there is no program {name}"
 

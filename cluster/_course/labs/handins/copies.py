@@ -23,6 +23,7 @@ LEAST_SHARE = 0.8
 LEAST_NODES = 70
 """A file with fewer nodes of its own, which is about seven lines, can be equal by chance."""
 _MOST_NAMED = 3
+_Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 Shapes = Mapping[bytes, int]
 """Maps the digest of a function's shape to the number of its nodes."""
@@ -145,17 +146,17 @@ def _shapes_in(text: str) -> Shapes:
     return {hashlib.sha256(" ".join(shape).encode()).digest(): len(shape) for shape in shapes}
 
 
-def _functions(module: ast.Module) -> Iterator[ast.FunctionDef]:
+def _functions(module: ast.Module) -> Iterator[_Function]:
     waiting: list[ast.AST] = [module]
     while waiting:
         node = waiting.pop()
-        if isinstance(node, ast.FunctionDef):
+        if isinstance(node, _Function):
             yield node
         else:
             waiting += ast.iter_child_nodes(node)
 
 
-def _shape(function: ast.FunctionDef) -> Iterator[str]:
+def _shape(function: _Function) -> Iterator[str]:
     """Yields a word for each node of the body. A constant may have been given a name, so both have the same word."""
     waiting: list[ast.AST] = [each for each in function.body if _matters(each)]
     while waiting:

@@ -37,7 +37,7 @@ def best_fit(
     choices = {name: [known[name]] if name in known else values for name, values in lab.parameters.items()}
     others = ({**first, **dict(zip(choices, values, strict=True))} for values in product(*choices.values()))
     candidates = [dict(first), *(other for other in islice(others, MOST_CANDIDATES) if other != first)]
-    with SolutionProcess(grading.cpu_seconds(SEEDS * len(candidates) * lab.effort), wrap) as process:
+    with SolutionProcess(grading.cpu_seconds(SEEDS * len(candidates) * lab.cost), wrap) as process:
         for seed in range(SEEDS):
             if len(candidates) == 1:
                 break

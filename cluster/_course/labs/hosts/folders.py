@@ -85,6 +85,9 @@ def read_code(folder: str) -> Code:
 
 
 def _part_of(lab: Lab, folder: str) -> str:
+    if lab.scenarios:
+        remedy = f"its trials are scenarios in the folder, so play one with `{program()} ui FILE`"
+        raise UsageError(f"lab {lab.name} has no part in a cluster", place=folder, remedy=remedy)
     for trial, part in _PART_BY_TRIAL.items():
         if trial in lab.trials:
             return part

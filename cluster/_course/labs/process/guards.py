@@ -5,7 +5,6 @@ They catch mistakes. They are no sandbox: code that wants to get round them can.
 
 from __future__ import annotations
 
-import _thread
 import contextlib
 import datetime
 import faulthandler
@@ -13,17 +12,17 @@ import io
 import os
 import random
 import resource
-import select
 import signal
 import sys
 import sysconfig
-import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
+from pkgutil import resolve_name
 from types import FrameType
-from typing import Any, NoReturn
+from typing import Any, NoReturn, Protocol
 
+from cluster._base.forbidden_calls import CHANCE, CLOCK, FORBIDDEN, PROCESS, READ, WRITE, Forbidden
 from cluster._course.labs.process.modules import PREFIX
 from cluster._course.labs.process.signals import SHELL_OFFSET
 
@@ -35,25 +34,33 @@ GRACE_SECONDS = 5
 MEMORY_BYTES = 1 << 30
 PRINTED_CHARACTERS = 1 << 20
 
-_CHANCE = "chance from `{}` does not repeat: draw from the `rng` that you are given, or count if the lab gives none"
-_CLOCK = "`{}` reads the machine's clock: use the time that you are given"
-_PROCESS = "starts or signals a process: a solution only computes"
-_FILE = "writes to the file system: return what is to be stored, and print what you want to see"
-_SOCKET = "opens a socket: return messages, and the shell sends them"
 _FOREIGN = "loads a reference or other code that it may not import: a solution is its own files and Python's library"
 _PRODUCT = f"{Path(__file__).parents[3]}{os.sep}"
 _OWN_PACKAGES = ("capstan", "cluster", "labs", "nodes", "store")
 _LIBRARY = tuple(f"{os.path.realpath(sysconfig.get_path(name))}{os.sep}" for name in ("stdlib", "platstdlib"))
-_EVENTS = {
-    **dict.fromkeys(("os.fork", "os.forkpty", "os.exec", "os.posix_spawn", "os.system"), _PROCESS),
-    **dict.fromkeys(("subprocess.Popen", "os.kill", "os.killpg", "signal.pthread_kill"), _PROCESS),
-    **dict.fromkeys(("os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.link", "os.symlink"), _FILE),
-    **dict.fromkeys(("os.truncate", "os.chmod", "os.chown", "os.utime", "sqlite3.connect"), _FILE),
-    **dict.fromkeys(("socket.__new__", "socket.getaddrinfo", "socket.gethostbyname"), _SOCKET),
+_INSTALLED = (
+    *_LIBRARY,
+    *(f"{os.path.realpath(path)}{os.sep}" for path in sys.path if path.endswith("-packages")),
+    *(f"{os.path.realpath(Path(__file__).parents[4] / name)}{os.sep}" for name in _OWN_PACKAGES),
+)
+_OTHER_EVENTS = {
     "ctypes.dlopen": "loads native code: a solution is Python",
     "builtins.input": "waits for input: there is no terminal",
     "builtins.breakpoint": "starts a debugger: there is no terminal; print, and read the trace of `--seed`",
 }
+_EVENTS = {event: kind for kind in FORBIDDEN for event in kind.events}
+GIVEN = "given/"
+"""The file names in the code that a lab gives beside the solution begin with this."""
+
+
+class Watch(Protocol):
+    """Follows the runs of a lab of scenarios, in which one request makes many calls of the solution."""
+
+    def progress(self) -> object:
+        """Returns a value that stays the same during one call."""
+
+    def overrun(self, used: float) -> str:
+        """Returns why the run has to be stopped now that the process has `used` so many seconds of CPU, or ""."""
 
 
 _read_clock = time.clock_gettime
@@ -72,6 +79,8 @@ def _charged_seconds() -> float:
 def _place(frame: FrameType | None, *, unless_in: tuple[str, ...] = ()) -> str:
     """The innermost line of the solution; "" if there is none, or if it has called one of the modules `unless_in`."""
     while frame is not None and frame.f_globals.get("__name__") not in unless_in:
+        if unless_in and frame.f_code.co_filename.startswith(GIVEN):  # a rule is asked within the solution's `show`
+            break
         if frame.f_code.co_filename.startswith(PREFIX):
             return f"{frame.f_code.co_filename.removeprefix(PREFIX)}:{frame.f_lineno}"
         frame = frame.f_back
@@ -116,6 +125,9 @@ class Guards(io.TextIOBase):
         self._used = 0.0
         self._unreported = 0.0
         self._counted_until = _thread_time()
+        self.watch: Watch | None = None
+        """It is set while scenarios run. The solution can then cause a call from the event loop, without a line."""
+        self._progress: object = None
         self.ticks_in_call = 0
         self.printed: list[str] = []
         self.printed_in_run = 0
@@ -130,14 +142,13 @@ class Guards(io.TextIOBase):
         ):
             with contextlib.suppress(ValueError, OSError):  # it is lower already, or this system lacks it
                 resource.setrlimit(limit, (value, value))
+        for kind in FORBIDDEN:
+            for function in kind.functions:
+                owner, _, name = function.rpartition(".")
+                self._forbid(resolve_name(owner), name, kind, function)
         self._guard_chance()
-        self._guard_clocks()
+        self._guard_dates()
         self._guard_signals()
-        self._forbid(time, "sleep", "`time.sleep` holds up all hosts: return, and ask to be called again later")
-        for owner, name in ((threading.Thread, "start"), (_thread, "start_new_thread")):
-            self._forbid(owner, name, "starts a thread, whose order does not repeat: do the work in the call")
-        for waiter, name in ((threading.Condition, "wait"), (select, "select"), (signal, "pause")):
-            self._forbid(waiter, name, "waits, which holds up all hosts: return, and ask to be called again later")
         faulthandler.enable()
         faulthandler.register(signal.SIGXCPU, chain=True)
         self._extend_cpu_limit()
@@ -171,18 +182,25 @@ class Guards(io.TextIOBase):
         if name.partition(".")[0] in _OWN_PACKAGES and _imports_directly(sys._getframe(1)):
             self._stop(f"{_place(sys._getframe())}: {_FOREIGN}")
 
-    def _refuse(self, reason: str) -> None:
+    def _reason(self, kind: Forbidden | str, function: str = "") -> str:
+        if isinstance(kind, str):
+            return kind
+        return f"{kind.deed.format(function)}: {kind.in_core if self.watch is None else kind.in_host}"
+
+    def _refuse(self, kind: Forbidden | str, function: str = "") -> None:
         """But not what Python does by itself to import a module, to date a log record or to show a traceback."""
         harmless = ("importlib._bootstrap", "_frozen_importlib", "logging", "linecache")
         if place := _place(sys._getframe(), unless_in=harmless):
-            self._stop(f"{place}: {reason}")
+            self._stop(f"{place}: {self._reason(kind, function)}")
 
-    def _forbid(self, owner: Any, name: str, reason: str, when: Callable[..., bool] = lambda *_: True) -> None:
+    def _forbid(
+        self, owner: Any, name: str, kind: Forbidden | str, shown: str = "", when: Callable[..., bool] = lambda *_: True
+    ) -> None:
         original = getattr(owner, name)
 
         def guarded(*args: Any, **named: Any) -> Any:
             if when(*args, *named.values()):
-                self._refuse(reason)
+                self._refuse(kind, shown)
             return original(*args, **named)
 
         setattr(owner, name, guarded)
@@ -190,18 +208,14 @@ class Guards(io.TextIOBase):
     def _guard_chance(self) -> None:
         for name in random.__all__:
             if name.islower():
-                self._forbid(random, name, _CHANCE.format(f"random.{name}"))
-        self._forbid(random.Random, "seed", _CHANCE.format("Random()"), lambda _, seed=None, *rest: seed is None)
-        self._forbid(random, "_urandom", _CHANCE.format("SystemRandom"))
-        self._forbid(os, "urandom", _CHANCE.format("os.urandom"))
+                self._forbid(random, name, CHANCE, f"random.{name}")
+        self._forbid(random.Random, "seed", CHANCE, "Random()", lambda _, seed=None, *rest: seed is None)
+        self._forbid(random, "_urandom", CHANCE, "SystemRandom")
 
-    def _guard_clocks(self) -> None:
-        for clock in ("time", "monotonic", "perf_counter", "process_time", "thread_time", "clock_gettime"):
-            for name in (clock, f"{clock}_ns"):
-                self._forbid(time, name, _CLOCK.format(f"time.{name}"))
+    def _guard_dates(self) -> None:
         guarded = vars(datetime)["datetime"] = type("datetime", (datetime.datetime,), {})
         for name in ("now", "utcnow"):
-            self._forbid(guarded, name, _CLOCK.format(f"datetime.{name}"))
+            self._forbid(guarded, name, CLOCK, f"datetime.{name}")
 
     def _guard_signals(self) -> None:
         """A signal from outside costs no points, so a solution may neither cause one nor feign one."""
@@ -209,25 +223,35 @@ class Guards(io.TextIOBase):
         signal.signal(signal.SIGINT, signal.SIG_DFL)
         for module in (signal, sys.modules["_signal"]):
             for name in {"raise_signal", "pidfd_send_signal"} & vars(module).keys():
-                self._forbid(module, name, _PROCESS)
+                self._forbid(module, name, PROCESS)
         for module in (os, sys.modules["posix"]):
-            self._forbid(module, "_exit", "ends its process: return instead", lambda code: code % 256 > SHELL_OFFSET)
+            self._forbid(
+                module, "_exit", "ends its process: return instead", "", lambda code: code % 256 > SHELL_OFFSET
+            )
         limit = "changes its limit of CPU time"
-        self._forbid(resource, "setrlimit", limit, lambda which, *_: which == resource.RLIMIT_CPU)
+        self._forbid(resource, "setrlimit", limit, "", lambda which, *_: which == resource.RLIMIT_CPU)
         if hasattr(resource, "prlimit"):
-            self._forbid(resource, "prlimit", limit, lambda pid, which, *_: which == resource.RLIMIT_CPU)
+            self._forbid(resource, "prlimit", limit, "", lambda pid, which, *_: which == resource.RLIMIT_CPU)
 
     def _audit(self, event: str, args: tuple[Any, ...]) -> None:
-        reason = _EVENTS.get(event)
+        kind = _EVENTS.get(event) or _OTHER_EVENTS.get(event)
         if event == "open":
-            if args[2] & (os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC):
-                reason = _FILE
-            elif _is_foreign_code(str(args[0]), sys._getframe(1)):
-                reason = _FOREIGN
-            else:
-                self._refuse("reads a file: all that a solution knows comes in its arguments")
-        if reason and (place := _place(sys._getframe())):
-            self._stop(f"{place}: {reason}")
+            kind = self._judge_opening(str(args[0]), args[2], sys._getframe(1))
+        elif event in ("os.listdir", "os.scandir"):
+            self._refuse(READ)
+        if kind is None:
+            return
+        place = _place(sys._getframe())
+        if place or self.watch is not None:
+            self._stop(f"{place or 'a host or a check'}: {self._reason(kind)}")
+
+    def _judge_opening(self, path: str, flags: int, frame: FrameType) -> Forbidden | str | None:
+        if flags & (os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC):
+            return WRITE
+        if _is_foreign_code(path, frame):
+            return _FOREIGN
+        self._refuse(READ)
+        return None if _is_importing(frame) or os.path.realpath(path).startswith(_INSTALLED) else READ
 
     def _extend_cpu_limit(self) -> None:
         """A loop in native code lets no tick run. It reaches this limit, and faulthandler prints its line."""
@@ -246,6 +270,8 @@ class Guards(io.TextIOBase):
         if not _is_importing(frame):
             self._unreported += seconds
         self._extend_cpu_limit()
+        if self.watch is not None:
+            self._follow(self.watch, frame)
         if not (place := _place(frame, unless_in=("importlib._bootstrap",))):
             return
         self.ticks_in_call += 1
@@ -253,3 +279,12 @@ class Guards(io.TextIOBase):
             self._stop(f"{place}: one call has computed for {CALL_SECONDS:g} s: an endless loop?")
         if self._used > self._seconds:
             self._exhausted(f"{place}: too slow: all runs together may take {self._seconds} s of CPU")
+
+    def _follow(self, watch: Watch, frame: FrameType | None) -> None:
+        """A solution that wakes up all the time spends its CPU in the simulator, where it has no line."""
+        if (progress := watch.progress()) != self._progress:
+            self._progress, self.ticks_in_call = progress, 0
+        if not _is_importing(frame) and (reason := watch.overrun(self._used)):
+            self._stop(reason)
+        if self._used > self._seconds:
+            self._exhausted(f"too slow: all runs together may take {self._seconds} s of CPU")

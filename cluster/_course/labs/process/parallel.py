@@ -25,7 +25,7 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 EFFORT_OF_A_WORKER = 5
-"""A worker is started for so many items of a lab whose `effort` is 1. Fewer do not repay its start."""
+"""A worker is started for so many items of a lab whose `cost` is 1. Fewer do not repay its start."""
 _ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 
@@ -47,7 +47,7 @@ def become_worker(number: int, jobs: int, leave: Callable[[int, FrameType | None
 
 def in_order(solution: Solution, work: Callable[[Solution, T], R], items: Sequence[T]) -> Generator[R, None, None]:
     """Yields `work(solution, item)` for each item. Closing the generator ends the workers."""
-    jobs = min(solution.jobs, len(items), len(items) * solution.lab.effort // EFFORT_OF_A_WORKER)
+    jobs = min(solution.jobs, len(items), len(items) * solution.lab.cost // EFFORT_OF_A_WORKER)
     done = 0
     if jobs > 1 and can_fork_safely():
         with closing(_Workers(solution, work, items)) as workers, suppress(EOFError, OSError):

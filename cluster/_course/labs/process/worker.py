@@ -9,14 +9,16 @@ from __future__ import annotations
 import os
 import sys
 import traceback
+from collections.abc import Callable
 from pkgutil import resolve_name
 from typing import Any, NoReturn
 
+from cluster._base.errors import UsageError
 from cluster._base.framing import encode_frame, read_frame
 from cluster._course.labs.process.guards import MEMORY_BYTES, Guards
 from cluster._course.labs.process.modules import PREFIX, Modules
 from cluster._course.labs.process.states import States
-from cluster._course.labs.process.values import NonsenseError, decode, encode, readers
+from cluster._course.labs.process.values import NonsenseError, decode, encode, reader, readers
 
 
 class Worker:
@@ -68,6 +70,18 @@ class Worker:
         self._guards.printed.clear()
         return answer
 
+    def scenario(self, verb: str, setup: list[Any], *arguments: Any) -> Any:
+        """Serves a trial that is a scenario. The other labs do without the simulator, which is a slow import."""
+        from cluster._course.labs.scenarios import findings, judging
+        from cluster._course.labs.scenarios.requests import Setup
+        from cluster._course.labs.scenarios.stage import Stage
+
+        verbs: dict[str, Callable[..., Any]] = {"play": judging.play, "search": findings.search}
+        verbs |= {"tell_seed": findings.tell_seed, "tell_order": findings.tell_order}
+        stage = Stage(reader(Setup, "the trial")(setup))
+        with stage.entered(self._guards):
+            return verbs[verb](stage, *arguments)
+
     def take_seconds(self) -> float:
         return self._guards.take_seconds()
 
@@ -97,6 +111,8 @@ def _invoke(host: Any, name: str, args: list[Any]) -> Any:
 def describe(error: BaseException) -> str:
     if isinstance(error, SyntaxError):
         return f"{(error.filename or '').removeprefix(PREFIX)}:{error.lineno}: does not import: {error.msg}"
+    if isinstance(error, UsageError):
+        return str(error)
     text = f"{type(error).__name__}: {error}".removesuffix(": ")
     if isinstance(error, MemoryError):
         text = f"needs more than {MEMORY_BYTES >> 30} GiB of memory"

@@ -14,6 +14,7 @@ from cluster._base.errors import UsageError
 from cluster._course.labs.definition import OTHER_RULES, Lab
 from cluster._course.labs.process.client import OutOfCpuError, SolutionError, one_line
 from cluster._course.labs.rubrics import can_be_unsafe
+from cluster._course.labs.scenarios import trial
 from cluster._course.labs.search import sweep
 from cluster._course.labs.search.once import OnceWorld
 from cluster._course.labs.search.plans import PLANS
@@ -54,6 +55,8 @@ def search(solution: Solution, factor: float, only: Collection[str] | None = Non
     """Searches `factor` times as far as the lab does by default. Raises SolutionError if the CPU limit is reached.
 
     With `only`, it goes on past the orders that break other rules without being unsafe."""
+    if solution.lab.scenarios:
+        return trial.search(solution, factor)
     if solution.lab.search in PLANS:
         return sweep.search(solution, factor, only)
     for exact in (False, True):

@@ -11,6 +11,9 @@ def outcome_lines(outcome: Outcome) -> list[str]:
     states = f"{sum(coverage.states for coverage in outcome.covered):,} states"
     if outcome.doubt:
         return [f"search: unknown, since {outcome.doubt}"]
+    if outcome.runs is not None:
+        runs = " and ".join(f"{made:,} runs of {trial}" for trial, made in outcome.runs.items())
+        return [f"search: {'a' if outcome.found else 'no'} rule is broken within {runs}."]
     if outcome.cases is not None:
         return _sweep_lines(outcome.cases, broken=outcome.found is not None)
     if outcome.found is None:

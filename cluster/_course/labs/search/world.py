@@ -55,13 +55,19 @@ class Outcome:
     """The result of a search. `found` has ended it, in the last of the scopes. `doubt` says why it shows nothing.
 
     A sweep has no scopes, and counts its `cases` by their topic. `unsafe` is the find of a second search, which looks
-    only for rules of safety."""
+    only for rules of safety. The search of scenarios counts its `runs` by their trial, and goes on to find `others`."""
 
     covered: list[Coverage]
     found: Failure | None = None
     doubt: str = ""
     cases: Mapping[str, int] | None = None
     unsafe: Failure | None = None
+    runs: Mapping[str, int] | None = None
+    others: Sequence[Failure] = ()
+
+    @property
+    def failures(self) -> list[Failure]:
+        return [self.found, *self.others] if self.found else []
 
 
 def text_of(order: Sequence[Step]) -> str:

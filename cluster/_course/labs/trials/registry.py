@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import OTHER_RULES, Lab
+from cluster._course.labs.scenarios import preparing, trial
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials import (
@@ -61,7 +62,13 @@ RULES: Mapping[str, tuple[str, str]] = {
 """By name: the rule, and where it is written."""
 
 
+def trial_of(lab: Lab, name: str) -> Callable[[Simulation], None]:
+    return trial.play if lab.scenarios else TRIALS[name]
+
+
 def validate(lab: Lab) -> None:
+    if lab.scenarios:
+        return preparing.validate(lab)
     search = ("search", [lab.search] if lab.search else [], explore.NAMES)
     for what, names, known in (("trial", lab.trials, TRIALS), ("check", lab.checks, RULES), search):
         for name in names:

@@ -12,6 +12,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.own_clients import GENERATORS
+from cluster._experiments.execution.program_start import start_program
 from cluster._experiments.execution.user_program import GLANCE, ProgramError, UserProgram
 from cluster._experiments.execution.workloads import append, register
 from cluster._experiments.execution.workloads.client import Perform, WorkloadClient
@@ -63,7 +64,7 @@ class Generator:
             "options": {name: option_of(workload, name) for name in WORKLOADS[workload.type].options},
             "prefix": self._first.key_ending_in(""),
         }
-        return UserProgram(program, self._context.scenario.folder, given)
+        return start_program(program, self._context.scenario.folder, given)
 
     async def _all(self, program: UserProgram) -> list[Request]:
         found, now = [], self._context.log.now

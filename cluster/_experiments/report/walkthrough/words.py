@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import accumulate
+from operator import itemgetter
 from typing import Any, NamedTuple
 
+from cluster._base.added_hosts import LOGGED
 from cluster._base.printable import printable
 from cluster._base.units import format_duration
 from cluster._experiments.checkers.checker import Verdict
@@ -18,6 +20,7 @@ from cluster._experiments.report.walkthrough.selection import select
 from cluster._experiments.report.walkthrough.steps import Sent, Step, Steps
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import decision_of
+from cluster._world.journal import JOURNAL_SPOOLING
 from cluster._world.shown_states import State
 from cluster._world.state_words import brief_state, brief_value
 
@@ -68,6 +71,19 @@ def walkthrough_of(run: Run, verdict: Verdict) -> Walkthrough:
     ends = list(accumulate(map(_end_of, shown), max))
     opening = _states("Before the first step", shown[0].before)
     return Walkthrough(opening, lines, closing, ends, [len(step.faults) for step in shown])
+
+
+def every_step(run: Run) -> Iterator[str]:
+    """Yields the lines of all steps of the added hosts, with what those have printed, in the order of time."""
+    run = run.for_showing()
+    steps = Steps(run).all
+    wording = _Wording(run, ())
+    told = [(step.time, wording.lines_of(step)) for step in steps]
+    for time, _, host, _, event, data in JOURNAL_SPOOLING.select(run.records, LOGGED):
+        first, *others = LOGGED[event].format_map(data).split("\n")
+        told.append((time, [f"{time:7.3f} s  {host} prints: {first}", *others]))
+    for _, (first, *others) in sorted(told, key=itemgetter(0)):
+        yield from map(printable, (first, *(_INDENT[4:] + line for line in others)))
 
 
 def _end_of(step: Step) -> float:

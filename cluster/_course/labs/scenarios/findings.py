@@ -1,0 +1,187 @@
+"""Searches a trial, shrinks its failures, and tells them as steps and as a page.
+
+Everything here is bounded by runs and messages, so each machine finds the same and tells it alike.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import count, islice
+
+from cluster._base.errors import UsageError
+from cluster._course.labs.mappings import parse_mapping
+from cluster._course.labs.scenarios.judging import Case, Outcome, case_of, run_once, runs_of
+from cluster._course.labs.scenarios.requests import PAGE, SCENARIO, SEARCH_MESSAGES, TRACE, Searched, Told
+from cluster._course.labs.scenarios.stage import Stage, as_beside_its_files
+from cluster._experiments.campaign import aimed_job
+from cluster._experiments.campaign.ddmin import minimize
+from cluster._experiments.campaign.reductions import reduced_plans
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.registry import CHECKS, verdict_of
+from cluster._experiments.history.host_states import broken_rules
+from cluster._experiments.history.record import NEVER
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.counterexample import valid_indexes
+from cluster._experiments.report.page import render_report
+from cluster._experiments.report.walkthrough.words import every_step, walkthrough_of
+from cluster._experiments.scenario import reader, writer
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.own_programs import RULE_CHECKS
+from cluster._experiments.search.assumptions import Assumptions, assumptions_of
+from cluster._experiments.search.attempts import Attempt, Trace
+from cluster._experiments.search.planner import Planner
+from cluster._experiments.search.shrinking import ChoiceShrinker, OutOfTime
+
+_SHRINKING_RUNS = 40
+_MOST_SEEN = 8
+_MOST_TRACE = 4 << 20
+"""Letters of a trace. The page and the trace have to fit into one answer."""
+
+
+def tell_seed(stage: Stage, seed: int, wanted: int, with_files: bool) -> Told:
+    """Tells the run of a seed that breaks the check with the number `wanted`, or else the first that breaks any."""
+    outcomes = list(runs_of(case_of(stage.scenario, seed)))
+    failing = [each for each in outcomes if each.error or each.broken]
+    outcome = next((each for each in failing if wanted in each.broken), failing[0] if failing else outcomes[-1])
+    number = wanted if wanted in outcome.broken else next(iter(outcome.broken), None)
+    if failing and not outcome.case.is_scripted:
+        outcome = _with_fewer_faults(outcome, number)
+    return replace(_told(outcome, number, with_files), seed=seed)
+
+
+def _with_fewer_faults(first: Outcome, number: int | None) -> Outcome:
+    """Takes drawn faults away while the same check is broken, or for None while a host ends."""
+    runs, best = count(), [first]
+
+    def smaller(case: Case) -> list[Case]:
+        return [case._replace(scenario=each) for each in islice(reduced_plans(case.scenario, ""), _SHRINKING_RUNS)]
+
+    def fails(case: Case) -> Case | None:
+        if next(runs) >= _SHRINKING_RUNS:
+            return None
+        outcome = run_once(case)
+        is_same = bool(outcome.error) if number is None else number in outcome.broken
+        if is_same and outcome.verdict.outcome == first.verdict.outcome:
+            best.append(outcome)
+            return case
+        return None
+
+    minimize(first.case, smaller, fails)
+    return best[-1]
+
+
+def search(stage: Stage, runs: int, shrinks: bool) -> Searched:
+    """Goes on after a finding, without the checks that it has broken."""
+    scenario = stage.scenario
+    planner = Planner(assumptions_of(scenario), 0)
+    case = Case(aimed_job.without_nemesis(scenario), tuple(range(len(scenario.checks))), False)
+    most, made = runs * SEARCH_MESSAGES * stage.setup.effort, 0
+    failing: list[tuple[Case, Attempt, Trace, str]] = []
+    for number in range(runs):
+        if not case.numbers or stage.messages >= most:
+            break
+        attempt = planner.plan(number)
+        result, trace = aimed_job.make_attempt(case.scenario, planner.assumptions, attempt)
+        planner.learn(attempt, trace)
+        made += 1
+        if result.findings:
+            outcome = run_once(_chosen(case, trace))
+            failing.append((case, attempt, trace, result.findings[0]))
+            case = case.with_only(() if outcome.error else (n for n in case.numbers if n not in outcome.broken))
+    found = (_finding(*each, planner, shrinks) for each in failing)
+    return Searched(made, [told for group in found for told in group])
+
+
+def _finding(case: Case, attempt: Attempt, trace: Trace, kind: str, planner: Planner, shrinks: bool) -> list[Told]:
+    """Shrinking keeps only one kind of violation. So any other check that the run breaks is told as it was found."""
+    outcomes = [run_once(_chosen(case, trace))]
+    if shrinks:
+        shrinker = ChoiceShrinker(attempt, trace, planner, _trial_of(case.scenario, planner.assumptions, kind))
+        with suppress(OutOfTime):
+            shrinker.shrink()
+        outcomes.insert(0, run_once(_chosen(case, shrinker.best)))
+    if outcomes[-1].error:
+        return [_told_order(next(each for each in outcomes if each.error), None)]
+    broken = outcomes[-1].broken
+    return [_told_order(next(each for each in outcomes if number in each.broken), number) for number in broken]
+
+
+def _trial_of(
+    scenario: Scenario, assumptions: Assumptions, kind: str
+) -> Callable[[Sequence[Attempt]], list[Trace | None]]:
+    runs = count()
+
+    def one(attempt: Attempt) -> Trace | None:
+        if next(runs) >= _SHRINKING_RUNS:
+            raise OutOfTime
+        result, trace = aimed_job.make_attempt(scenario, assumptions, attempt)
+        return trace if kind in result.findings else None
+
+    return lambda attempts: list(map(one, attempts))
+
+
+def _chosen(case: Case, trace: Trace) -> Case:
+    chosen = aimed_job.with_choices(case.scenario, trace.seed, trace.choices, trace.whole_duration, trace.settle)
+    return case._replace(scenario=chosen)
+
+
+def _told_order(outcome: Outcome, number: int | None) -> Told:
+    scenario = outcome.case.scenario
+    choices = [choice.to_data() for choice in scenario.choices]
+    order = json.dumps({"seed": scenario.seed, "duration": scenario.seconds, "choices": choices})
+    return replace(_told(outcome, number, False), order=order)
+
+
+def tell_order(stage: Stage, order: str, wanted: int) -> Told:
+    """Tells the run with the choices of a finding. Raises UsageError if the text has none."""
+    scenario = stage.scenario
+    given = parse_mapping(order, "--order")
+    if given.keys() != {"seed", "duration", "choices"}:
+        raise UsageError("not an order of choices", place="--order", remedy="copy it from a line `again:`")
+    plain = replace(aimed_job.without_nemesis(scenario), settle=assumptions_of(scenario).settle)
+    parsed = reader.of_data(writer.scenario_to_dict(plain) | given, "--order", CHECKS)
+    chosen = aimed_job.with_choices(plain, parsed.seed, parsed.choices, parsed.seconds, plain.settle)
+    outcomes = list(runs_of(Case(chosen, tuple(range(len(plain.checks))), False)))
+    outcome = next((each for each in outcomes if each.error or wanted in each.broken), outcomes[0])
+    number = wanted if wanted in outcome.broken else next(iter(outcome.broken), None)
+    return replace(_told(outcome, number, True), order=order)
+
+
+def _told(outcome: Outcome, number: int | None, with_files: bool) -> Told:
+    """With None for `number`, it tells the error, or else why no check is broken."""
+    run, verdict = outcome.run, outcome.verdict
+    checks, sentence = list(outcome.case.numbers if outcome.error else ()), outcome.error or verdict.reason
+    if number is not None:
+        checks, sentence = [number], outcome.checks[number].sentence
+        verdict = verdict_of(run, (verdict.results[outcome.case.numbers.index(number)],))
+    steps = walkthrough_of(run, verdict).lines() if verdict.outcome == "violated" else []
+    finding = verdict.results[0].finding
+    seen = [each for each in finding.because if each != finding.summary][:_MOST_SEEN]
+    if number is None or (steps and finding.check in RULE_CHECKS):  # the steps of a rule end with the same states
+        seen = []
+    time = _time_of(run, verdict)
+    files = _files_of(outcome, time) if with_files else {}
+    return Told(checks, sentence, seen, steps, run.meta.seed, time, bool(outcome.error), files=files)
+
+
+def _time_of(run: Run, verdict: Verdict) -> float:
+    """Returns when the first check of a verdict was broken. One that names no moment has judged the whole run."""
+    if verdict.failed_event is not None:
+        return verdict.failed_event.time
+    finding = verdict.results[0].finding
+    times = [rule.time for rule in broken_rules(run) if (rule.check, rule.name) == (finding.check, finding.variant)]
+    times += [time for _, time in finding.evidence.get("decisions", ())]
+    for number in valid_indexes(finding.evidence.get("operations"), run.operations):
+        operation = run.operations[number]
+        times.append(operation.start if operation.end == NEVER else operation.end)
+    return max(times, default=run.meta.seconds)
+
+
+def _files_of(outcome: Outcome, time: float) -> dict[str, str]:
+    text = writer.dump(as_beside_its_files(outcome.case.scenario))
+    run = replace(outcome.run, scenario=text, masked_scenario="")
+    trace = "\n".join([*every_step(run), ""])
+    return {PAGE: render_report(run, outcome.verdict, around=time), TRACE: trace[:_MOST_TRACE], SCENARIO: text}

@@ -1,0 +1,202 @@
+"""Reads the scenario of a trial, and says which of its checks can earn points by themselves.
+
+A check is *self-reported* if it judges what the student's hosts show or decide, since they could make that up. It earns
+its points only while the trial's other checks have theirs. So does a limit on messages, which silence would meet.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+from cluster._base.added_hosts import rule_name
+from cluster._base.errors import UsageError
+from cluster._course.labs.definition import Lab
+from cluster._course.labs.rubrics import SAFETY
+from cluster._course.labs.scenarios.fields import ScenarioTrials, Trial
+from cluster._course.labs.scenarios.handed_out import entry_points, needed_by
+from cluster._course.labs.scenarios.marks import BEGIN, END, marked_parts
+from cluster._experiments.checkers import message_counts
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario import own_programs, reader, writer
+from cluster._experiments.scenario.model import CheckSpec, Scenario
+from cluster._experiments.scenario.own_client import program_words
+
+
+@dataclass(frozen=True, slots=True)
+class Prepared:
+    """A trial for one student. `files` are the lab's, and `rules` has the name in grades of each check."""
+
+    trial: Trial
+    scenario: Scenario
+    files: Mapping[str, str]
+    kinds: list[str]
+    """The kinds of hosts that are the student's."""
+    rules: list[str]
+    grounded: list[str]
+    """The rules that earn points by themselves."""
+
+    @property
+    def text(self) -> str:
+        """The solution's process cannot read manifests, so it gets them within the scenario."""
+        return writer.dump(self.scenario) if self.scenario.object_places else self.scenario.text
+
+    def statement(self, rule: str) -> str:
+        """Returns what a rule demands. That of a function is the first paragraph of its docstring."""
+        check = self.scenario.checks[self.rules.index(rule)]
+        file, _, name = str(check.options.get("run", "")).rpartition(":")
+        statements = ast.parse(self.files.get(Path(file).name, "")).body
+        function = next((each for each in statements if isinstance(each, ast.FunctionDef) and each.name == name), None)
+        text = (function and ast.get_docstring(function)) or CHECKS[check.check].doc
+        return " ".join(text.partition("\n\n")[0].split()).removesuffix(".")
+
+
+def trials_of(lab: Lab) -> ScenarioTrials:
+    assert lab.scenarios is not None
+    return lab.scenarios
+
+
+def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -> Prepared:
+    """A public trial has only the files that students get, so that it runs alike on their machines."""
+    trials, trial = trials_of(lab), trials_of(lab).trials[name]
+    files = lab.files("reference" if trial.hidden else "skeleton", parameters or lab.parameters_of(""))
+    if trial.file not in files:
+        raise UsageError(f"there is no {trial.file}", place=str(lab.folder / "reference"))
+    folder = lab.folder / ("reference" if lab.has_reference else "skeleton")
+    scenario = _read(files[trial.file], str(folder / trial.file))
+    names = check_names(scenario)
+    _require_points(trial, names, str(lab.folder / "lab.yaml"))
+    kinds = [kind for kind in scenario.shape.add if kind not in trials.given]
+    checks = dict(zip(names, scenario.checks, strict=True))
+    grounded = [name for name in names if is_grounded(checks[name], kinds) and not trial.points[name].self_reported]
+    rules = trial.rules
+    return Prepared(trial, scenario, files, kinds, [rules[name] for name in names], [rules[name] for name in grounded])
+
+
+@lru_cache(maxsize=64)
+def _read(text: str, path: str) -> Scenario:
+    return reader.read(text, path, Path(path).parent, CHECKS)
+
+
+def check_names(scenario: Scenario) -> list[str]:
+    """Returns a different name for each check: that of its function, or else of its type."""
+    names, seen = [], Counter[str]()
+    for check in scenario.checks:
+        name = rule_name(check.options) if check.options.get("run") else check.check
+        seen[name] += 1
+        names.append(name if seen[name] == 1 else f"{name}-{seen[name]}")
+    return names
+
+
+def is_grounded(check: CheckSpec, students_kinds: list[str]) -> bool:
+    """Returns whether the check judges only what clients, given hosts or the cluster have recorded."""
+    if check.check not in own_programs.RULE_CHECKS:
+        return check.check != message_counts.NAME and not CHECKS[check.check].of_experiment
+    stated = check.options.get("hosts") or ()
+    kinds = [kind.strip() for kind in stated.split(",")] if isinstance(stated, str) else stated
+    return bool(kinds) and set(kinds).isdisjoint(students_kinds)
+
+
+def needs_of(lab: Lab, rule: str) -> list[str]:
+    """Returns the rules without whose points this one earns none."""
+    trial = trials_of(lab).trial_of(rule)
+    assert trial is not None
+    grounded = prepared(lab, trial.name).grounded
+    return [] if rule in grounded else grounded
+
+
+def _require_points(trial: Trial, names: list[str], place: str) -> None:
+    if not names:
+        raise UsageError(f"{trial.file} has no `checks`", place=place, remedy="state them, such as [linearizable]")
+    for name in [name for name in trial.points if name not in names]:
+        raise UsageError(f"{trial.file} has no check {name!r}", place=place, remedy=f"it has {', '.join(names)}")
+    for name in [name for name in names if name not in trial.points]:
+        remedy = "give it some under `points`, or take it out of the scenario"
+        raise UsageError(f"the check {name} of {trial.file} has no points", place=place, remedy=remedy)
+
+
+def validate(lab: Lab) -> None:
+    """Raises UsageError for what would make the lab unfair, hand its solution out, or keep a trial from running."""
+    trials, place = trials_of(lab), str(lab.folder / "lab.yaml")
+    all_prepared = [prepared(lab, name) for name in trials.trials]
+    for each in all_prepared:
+        for problem, remedy in (*scenario_problems(each.scenario, each.files), *_trial_problems(each)):
+            raise UsageError(problem, place=each.scenario.place, remedy=remedy)
+    kinds = list(dict.fromkeys(kind for each in all_prepared for kind in each.scenario.shape.add))
+    for kind in [kind for kind in trials.given if kind not in kinds] if lab.has_reference else ():
+        raise UsageError(f"no trial has hosts {kind!r}", place=f"{place}: given", remedy=f"some of {', '.join(kinds)}")
+    public = [rule for each in all_prepared if not each.trial.hidden for rule in each.grounded]
+    if lab.requires not in public:
+        problem = "`requires` must name a check of a public trial that earns points by itself"
+        raise UsageError(problem, place=place, remedy=f"one of {', '.join(public)}")
+    require_rubric(lab, lab.rubric)
+    if lab.has_reference:
+        _require_marks(lab)
+
+
+def require_rubric(lab: Lab, rubric: str) -> None:
+    """A students' package may lack the hidden trial that has the check."""
+    trials = trials_of(lab)
+    if rubric == SAFETY and not trials.hidden_points and not any(each.safety for _, _, each in trials.checks()):
+        remedy = "write the points of such a check as {points: 20, safety: true}"
+        raise UsageError(f"no check of lab {lab.name} is one of safety", place=f"the rubric {rubric}", remedy=remedy)
+
+
+def scenario_problems(scenario: Scenario, files: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Yields what keeps a scenario from being a trial, each with its remedy."""
+    if not scenario.shape.add:
+        yield "it has no hosts of its own for a student to write", "add them under `cluster.add`"
+    if "sim" not in scenario.worlds or any(each.runs_program for each in scenario.workloads):
+        yield "it needs real processes, and a lab runs in the simulator", "let own hosts be the clients"
+    if scenario.states_folder:
+        yield "a trial has no `folder`", "put its files beside it, and leave out that field"
+    if not all(isinstance(program, str) for _, program in own_programs.programs(scenario)):
+        yield "a trial starts no program", "write its checks and generators in Python, as FILE.py:FUNCTION"
+    if scenario.controls or scenario.choices:
+        yield (
+            "a trial has no `controls` and no `choices`",
+            "those of one solution do not fit another, so leave them out",
+        )
+    if scenario.nemesis is not None and scenario.nemesis.fields.get("addChecks"):
+        yield "checks that a nemesis adds would have no points", "state them under `checks`, and leave out `addChecks`"
+    for file in [file for file in program_words(scenario) if file.removeprefix("./") not in files]:
+        yield f"{file} does not lie beside it", "a lab has all its files in one folder"
+
+
+def _trial_problems(each: Prepared) -> Iterator[tuple[str, str]]:
+    if not each.kinds:
+        yield "all its kinds of hosts are given", "take the student's kind out of `given` in lab.yaml"
+    if not each.grounded:
+        remedy = "check what a workload's clients see, or what hosts record whose kind is under `given` in lab.yaml"
+        yield "its checks judge only messages, or what the student's hosts say of themselves", remedy
+    if each.trial.search and each.scenario.nemesis is None:
+        yield "a search needs to know which faults are allowed", "add a `nemesis`, or leave out `search` in lab.yaml"
+    for check, points in zip(each.scenario.checks, map(each.trial.points.get, check_names(each.scenario)), strict=True):
+        if points and points.self_reported and check.check != own_programs.CHECK:
+            yield f"only an own check can be `self_reported`, and not {check.check}", "leave that field out"
+
+
+def students_files(lab: Lab) -> list[str]:
+    """Returns the files of the reference that the student's hosts run."""
+    trials, files = trials_of(lab), lab.files("reference", lab.parameters_of(""))
+    return needed_by((file for file, _ in entry_points(files, trials, trials.trials.values())), files)
+
+
+def _require_marks(lab: Lab) -> None:
+    trials, parameters = trials_of(lab), lab.parameters_of("")
+    files, skeleton = lab.files("reference", parameters), lab.files("skeleton", parameters)
+    if not any(marked_parts(files[name], name) for name in students_files(lab)):
+        remedy = f"put the lines that students write between a line `{BEGIN}` and a line `{END}`"
+        place = str(lab.folder / "reference" / students_files(lab)[0])
+        raise UsageError("nothing is marked, so students would get the solution", place=place, remedy=remedy)
+    known = entry_points(files, trials, trials.public())
+    for file, function in [each for each in entry_points(files, trials, trials.trials.values()) if each not in known]:
+        remedy = "name its kind under `given` in lab.yaml, or use it in a public trial too"
+        raise UsageError(f"only a hidden trial asks students for {function}", place=file, remedy=remedy)
+    for trial in [trial for trial in trials.trials.values() if trial.hidden and trial.file in skeleton]:
+        raise UsageError("a public scenario names it, so students would get it", place=trial.file)

@@ -1,0 +1,72 @@
+"""The values that pass between the grader and the solution's process for a trial that is a scenario."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+PAGE, TRACE, SCENARIO = "report.html", "trace.txt", "finding.yaml"
+OK, BROKEN, UNTESTED = "ok", "broken", "untested"
+MOST_MESSAGES = 20_000
+"""The student's hosts may send so many in one run, times the lab's `effort`."""
+SEARCH_MESSAGES = 2_000
+"""A search ends when they have sent so many for each of its runs, times the `effort`."""
+RUN_SECONDS = 10
+"""One run may use so much CPU, times the `effort`. The references need a hundredth of it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """All that a trial needs. The `kinds` of hosts run the files of the `solution`, and all else runs the `given` ones.
+
+    `self_reported` has the own checks that may see what those kinds say of themselves."""
+
+    file: str
+    text: str
+    given: dict[str, str]
+    solution: dict[str, str]
+    kinds: list[str]
+    imports: list[str]
+    self_reported: list[str]
+    effort: int
+
+
+@dataclass(frozen=True, slots=True)
+class Judged:
+    """The outcome of one check in one run."""
+
+    outcome: str
+    sentence: str
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """One seed's checks, in the scenario's order. There are none after an `error`, which has ended a host."""
+
+    checks: list[Judged]
+    error: str = ""
+    figures: dict[str, float] = field(default_factory=dict)
+    digest: str = ""
+    steps: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Told:
+    """A run as a student reads it. `checks` are the numbers of those that it breaks, and `seen` is their proof.
+
+    `order` repeats it, if no seed does. `files` are its page, its trace and its scenario, if they were asked for."""
+
+    checks: list[int]
+    sentence: str
+    seen: list[str]
+    steps: list[str]
+    seed: int
+    time: float
+    is_error: bool = False
+    order: str = ""
+    files: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Searched:
+    runs: int
+    found: list[Told]

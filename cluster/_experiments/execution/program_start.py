@@ -1,0 +1,21 @@
+"""Starts a check or a generator of the user, wherever its file is."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from cluster._base.memory_folders import mounted_at
+from cluster._experiments.execution.user_program import UserProgram
+from cluster._experiments.scenario.model import Program
+
+
+def start_program(program: Program, folder: str, given: Mapping[str, Any]) -> UserProgram:
+    """Raises ProgramError."""
+    files = mounted_at(Path(folder))
+    if files is None or not isinstance(program, str):
+        return UserProgram(program, folder, given)
+    from cluster._experiments.execution.memory_function import MemoryFunction  # only labs need this import
+
+    return MemoryFunction(program, folder, files, given)

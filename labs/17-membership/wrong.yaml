@@ -1,0 +1,20 @@
+forgets-no-one:
+  check: crashes/lists_are_right
+  says: which has been down
+  replace: {' if self.host.monotonic() - time < SILENCE]': ']'}
+ignores-restarts:
+  check: crashes/lists_are_right
+  says: which has been running
+  replace: {'[host.boot, rounds]': '[1, rounds]'}
+trusts-only-the-sender:
+  check: bad-links/lists_are_right
+  says: which has been running
+  replace: {'self.learn(name, beat)': 'if name == message.sender: self.learn(name, beat)'}
+gossips-too-often:
+  check: crashes/messages
+  says: but at most 100 messages
+  replace: {'PERIOD = 0.1': 'PERIOD = 0.05'}
+gives-up-on-the-dead:
+  check: hidden-1
+  says: which has been running
+  replace: {'host.send(peer, ': 'if host.monotonic() - self.heard.get(peer, host.monotonic()) < SILENCE: host.send(peer, '}
