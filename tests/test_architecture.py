@@ -74,6 +74,9 @@ GROUND = (
     "cluster._base.libraries",
     "cluster._base.listing",
     "cluster._base.user_sources",
+    "cluster._base.user_modules",
+    "cluster._base.memory_folders",
+    "cluster._base.forbidden_calls",
     "cluster._base.printable",
     "cluster._base.spreadsheet",
     "cluster._base.program",
@@ -555,6 +558,15 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "store.raft",
         *REACH,
     ),
+    "cluster._course.labs.scenarios": (
+        "cluster._course.labs",
+        "cluster._base.documents",
+        *(f"cluster._experiments.{name}" for name in "campaign checkers execution history hunt report".split()),
+        "cluster._experiments.scenario",
+        "cluster._experiments.search",
+        "cluster._own_hosts.watchdog",
+        *GROUND,
+    ),
     "cluster._course.labs.hosts": (
         "cluster._course.labs",
         "cluster.labs",
@@ -654,6 +666,7 @@ REAL_BY_NATURE = (
     "cluster/_experiments/execution/crash_states/",
     "cluster/_experiments/execution/function_server.py",
     "cluster/_experiments/execution/helm.py",
+    "cluster/_experiments/execution/memory_function.py",
     "cluster/_experiments/execution/user_function.py",
     "cluster/_experiments/execution/user_program.py",
     "cluster/_experiments/execution/workloads/clients/",
@@ -705,6 +718,7 @@ EFFECTS = ("asyncio", "msgpack", "logging", "uuid")
 """What a shell may use besides, and a pure module may not."""
 CLOCKS = ("datetime.datetime.now", "datetime.datetime.utcnow", "datetime.datetime.today", "datetime.date.today")
 SHELLS_BY_FOLDER = {
+    "cluster/_course/labs/scenarios": "stage",
     "cluster/_course/labs/shells": "long_run memory",
     "cluster/_kubernetes/upstream": "hosts",
     "cluster/_kubernetes/addons": "install",

@@ -18,6 +18,8 @@ durable, trees                  write files, and sync whole trees, so that they 
 listing                         lists folders without the files that macOS leaves in them
 expendable_thread, lifeline     a thread that can be left behind when it blocks; ends a worker with its command
 user_sources                    remembers which versions of the user's files a process has run
+user_modules, memory_folders    execute the user's files as modules; hold such files where none may be opened
+forbidden_calls                 the calls that no seed repeats, for own hosts and for labs
 framing, spool                  records with checksums; sequences too long for memory
 state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
 state_search                    finds a cluster and its images from a subfolder

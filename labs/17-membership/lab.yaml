@@ -12,4 +12,3 @@ trials:
   points: {lists_are_right: {points: 20, share: 0.9}, messages: 10}
 - scenario: faults.yaml
   points: {lists_recover: 20}
-  hidden: true

@@ -15,6 +15,6 @@ gossips-too-often:
   says: but at most 100 messages
   replace: {'PERIOD = 0.1': 'PERIOD = 0.05'}
 gives-up-on-the-dead:
-  check: hidden-1
+  check: faults/lists_recover
   says: which has been running
   replace: {'host.send(peer, ': 'if host.monotonic() - self.heard.get(peer, host.monotonic()) < SILENCE: host.send(peer, '}

@@ -88,6 +88,13 @@ class Lab:
     """The trials, if they are scenarios."""
 
     @property
+    def hidden_points(self) -> int:
+        """The points of the hidden trials, if the trials are scenarios."""
+        if self.scenarios is None:
+            return 0
+        return self.scenarios.hidden_points + sum(check.points for check in self.checks.values() if check.hidden)
+
+    @property
     def cost(self) -> int:
         """The CPU that a solution may use for one seed, as a multiple of what the simplest labs allow."""
         return self.effort * (_COST_OF_A_SCENARIO * len(self.trials) if self.scenarios else 1)

@@ -186,7 +186,7 @@ class Tally:
         if sim.error:
             self.error, self.error_seed, self.error_trial = sim.error, sim.seed, sim.trial
         if not secrecy.is_hidden(self._lab, sim.trial):
-            self._doubts = {**sim.doubts, **self._doubts}
+            self._doubts = {rule: f"under seed {sim.seed}, {why}" for rule, why in sim.doubts.items()} | self._doubts
 
     def search(self, solution: Solution, factor: float) -> explore.Outcome | None:
         """Runs the search and counts its failure, unless the solution has no points to lose."""
@@ -239,30 +239,39 @@ class Tally:
         return next(iter(self._failed[name].values()))
 
     def _score(self, name: str, check: Check) -> Score:
-        failed, held, seeds = self._failed.get(name, {}), self._held(name), len(self._seeds)
-        unknown = bool(self.error) or not self._held(self._lab.requires) or not held
-        if self.error:
-            points, reason = 0, "unknown: the solution was stopped"
-        elif not self._held(self._lab.requires):
-            points, reason = 0, f"unknown until {self._lab.requires} holds"
-        elif not held:
-            cause = ", since another failure ended the runs early" if self._failed and not self._lab.scenarios else ""
-            points, reason = 0, f"unknown: {self._doubts.get(name) or f'no run came so far{cause}'}"
-        else:
-            points = points_for(check, seeds - held if check.share else len(failed), seeds)
-            reason = f"holds in {held} of {seeds} seeds"
-            if held < seeds and not failed and not check.share:
-                reason = f"holds in every seed that tests it ({held} of the {seeds})"
+        failed, doubt = self._failed.get(name, {}), self._why_unknown(name)
+        points, reason = (0, doubt) if doubt else self._earned(name, check)
         if failed and points < check.points:
-            reason = f"broken in {len(failed)} of {seeds} seeds"
+            reason = f"broken in {len(failed)} of {len(self._seeds)} seeds"
             return Score(name, points, check.points, reason, self._example(name))
         if name in self._found:
             return Score(name, 0, check.points, "broken in an order that the search found", self._found[name])
-        if not self.error and name == self._lab.requires and name in self._doubts and not held:
-            reason = f"unknown: {self._doubts[name]}"
-        if lacking := self._lacking_for(name) if points else "":
+        if points and (lacking := self._lacking_for(name)):
             return Score(name, 0, check.points, f"it counts only when {lacking} has its points", unknown=True)
-        return Score(name, points, check.points, reason, unknown=unknown)
+        return Score(name, points, check.points, reason, unknown=bool(doubt))
+
+    def _why_unknown(self, name: str) -> str:
+        requires = self._lab.requires
+        if self.error:
+            return "unknown: the solution was stopped"
+        if not self._held(requires) and not (name == requires and name in self._doubts):
+            return f"unknown until {requires} holds"
+        if self._held(name):
+            return ""
+        if name in self._doubts:
+            return f"unknown: {self._doubts[name]}"
+        cause = ", since another failure ended the runs early" if self._failed and not self._lab.scenarios else ""
+        return f"unknown: no run came so far{cause}"
+
+    def _earned(self, name: str, check: Check) -> tuple[int, str]:
+        """A scenario's fault may miss, so there a share is one of the seeds that have tested the rule."""
+        failed, held, seeds = len(self._failed.get(name, ())), self._held(name), len(self._seeds)
+        counted = held + failed if self._lab.scenarios else seeds
+        points = points_for(check, counted - held if check.share else failed, counted)
+        if held == seeds or failed or (check.share and not self._lab.scenarios):
+            return points, f"holds in {held} of {seeds} seeds"
+        doubt = f"; {one_line(self._doubts[name], 160)}" if name in self._doubts else ""
+        return points, f"holds in every seed that tests it ({held} of the {seeds}){doubt}"
 
     def _lacking_for(self, name: str) -> str:
         """Returns a check that has lost points, and without which this one says nothing."""
@@ -345,6 +354,8 @@ def _for_student(solution: Solution, grade: Grade, error_trial: str) -> Grade:
     if error_trial and secrecy.is_hidden(lab, error_trial):
         secrets.append(secrecy.of_error(lab, error_trial, grade.error, grade.error_seed or 0))
         grade = replace(grade, error=secrecy.ERROR, error_seed=None)
+    if lab.hidden_points and not solution.hidden:
+        grade.notes.append(f"hidden trials, which only your teacher plays, have {lab.hidden_points} further points")
     return replace(grade, scores=scores, secrets=secrets, search=secrecy.public_part(lab, grade.search))
 
 

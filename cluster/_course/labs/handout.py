@@ -146,7 +146,7 @@ def _text(lab: Lab, student: str) -> str:
         check = lab.checks[name]
         share = f", in {check.share:.0%} of the seeds" if check.share else ""
         lines.append(f"| {name} | {check.points} | {rule}{share} | {source} |")
-    if hidden := _hidden_points(lab):
+    if hidden := lab.hidden_points:
         lines.append(f"| hidden trials | {hidden} | Your solution passes trials that only your teacher has | |")
     if lab.questions or not lab.scenarios:
         points = QUESTION_POINTS * len(lab.questions)
@@ -168,17 +168,11 @@ def _rules(lab: Lab, student: str) -> Iterator[tuple[str, str, str]]:
             yield name, each.statement(name).replace("|", r"\|") + needed, source
 
 
-def _hidden_points(lab: Lab) -> int:
-    if lab.scenarios is None:
-        return 0
-    return lab.scenarios.hidden_points + sum(check.points for check in lab.checks.values() if check.hidden)
-
-
 def _unsafe_rules(lab: Lab) -> list[str]:
     if lab.scenarios is None:
         return [name for name in lab.checks if name in SAFETY_RULES]
     rules = [rule for trial, rule, points in lab.scenarios.checks() if points.safety and not trial.hidden]
-    return [*rules, "the rules of safety in the hidden trials"] if _hidden_points(lab) else rules
+    return [*rules, "the rules of safety in the hidden trials"] if lab.hidden_points else rules
 
 
 def _on_safety(lab: Lab) -> list[str]:

@@ -117,27 +117,44 @@ def _reference(lab: Lab, process: SolutionProcess, seeds: int, jobs: int = 1) ->
             if tally.error:
                 yield False, f"reference, student and seed {played.seed}: {tally.error}"
                 return
+    yield from _points_of_reference(lab, tally, seeds)
+    if lab.questions or not lab.scenarios:
+        yield from _figures(lab, figures, seeds)
+
+
+def _points_of_reference(lab: Lab, tally: grading.Tally, seeds: int) -> Iterator[Line]:
     lost = [score for score in tally.scores(hidden=True) if not score.passed]
     for score in lost:
         example = f"; student and seed {score.failure.seed}: {score.failure.sentence}" if score.failure else ""
-        yield False, f"reference: {score.name} {score.reason}{example}"
+        yield False, f"reference: {_for_teacher(lab, score.name)} {score.reason}{example}"
     if not lost:
         yield True, f"reference: full points on {seeds} seeds"
     for name, held in tally.seldom_judged() if lab.scenarios and not lost else ():
         remedy = "a student whose seeds all miss it would get no points for it"
-        yield False, f"reference: only {held} of {seeds} seeds test {name}; {remedy}"
-    for name, values in figures.items() if lab.questions or not lab.scenarios else ():
+        yield False, f"reference: only {held} of {seeds} seeds test {_for_teacher(lab, name)}; {remedy}"
+
+
+def _figures(lab: Lab, figures: Mapping[str, list[float | str]], seeds: int) -> Iterator[Line]:
+    for name, values in figures.items():
         numbers = [value for value in values if not isinstance(value, str)]
         spread = f"{min(numbers):g} to {max(numbers):g}, median {median(numbers):g}" if numbers else ""
         answered = len(values) >= seeds or name not in lab.questions
         yield answered, f"figure {name}, of {len(values)} runs: {spread or ', '.join(sorted(map(str, set(values))))}"
 
 
+def _for_teacher(lab: Lab, rule: str) -> str:
+    """Returns the name of a check, and for that of a hidden trial also the one that it has there."""
+    trial = lab.scenarios and lab.scenarios.trial_of(rule)
+    if not trial or not trial.hidden:
+        return rule
+    return next(f"{rule} ({name} of {trial.file})" for name, each in trial.rules.items() if each == rule)
+
+
 def _searched_reference(solution: Solution, factor: float) -> Line:
     outcome = explore.search(solution, factor)
     problem = outcome.found.sentence if outcome.found else outcome.doubt
     if outcome.found and solution.lab.scenarios:
-        problem = f"the search breaks {outcome.found.rule}: {problem}; hunt in {outcome.found.trial}.yaml to see how"
+        problem = f"the search breaks {_for_teacher(solution.lab, outcome.found.rule)}: {problem}"
     return not problem, f"reference: {problem or 'the search finds nothing'}"
 
 

@@ -302,7 +302,7 @@ def new_command(folder: Path, name: str, scenarios: Sequence[Path] = (), given: 
         raise UsageError("--given goes with --scenario, and --template goes without it")
     if scenarios:
         handout.write_folder(new_lab.files_of_new_lab(scenarios, given), folder)
-        click.echo(f"In {folder / 'reference'}, put what students write between `{marks.BEGIN}` and `{marks.END}`.")
+        click.echo(f"Students get {folder / 'reference'} without the lines between `{marks.BEGIN}` and `{marks.END}`.")
         click.echo(f"Write the task in {folder / 'README.md'}, divide the points in {folder / 'lab.yaml'}, and run")
     else:
         handout.copy_lab(teachers_lab(name or "2"), folder)

@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from functools import cache
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.numbers import apart
-from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.checkers.options import Option, Options, resolve
 from cluster._experiments.history.bodies import body_size
 from cluster._experiments.history.run import Run
 from cluster._world.journal import JOURNAL_SPOOLING, SEND
@@ -26,6 +26,7 @@ MEANINGS = {
     "bytesPerOperation": "bytes for each answered operation",
 }
 _MOST_LISTED = 8
+_CHOOSING = {"kinds": "of the kind", "from": "from", "to": "to"}
 
 
 class _Unit(NamedTuple):
@@ -133,6 +134,17 @@ def _against_limits(figures: Mapping[str, float], options: Options) -> Finding:
     if exceeded:
         return Finding(NAME, "violated", f"{summary}, but at most {allowed} are allowed")
     return Finding(NAME, "ok", f"{summary}; at most {allowed} are allowed")
+
+
+def limits_in_words(stated: Mapping[str, Any]) -> str:
+    """Returns what a check with these options demands, as a student reads it."""
+    options = resolve(CHECKS[NAME].options, stated, NAME)
+    pairs = ((options["atMost"], "messages"), (options["bytes"], "bytes"))
+    limits = " and ".join(f"{_number(limit, None)} {noun}" for limit, noun in pairs if limit is not None)
+    parts = [f"{word} {' or '.join(options[name])}" for name, word in _CHOOSING.items() if options[name]]
+    return " ".join(
+        [f"At most {limits or 'any number of messages'}", *parts, f"are sent{_UNITS[options['per']].words}"]
+    )
 
 
 def _number(value: float, other: float | None) -> str:

@@ -102,7 +102,8 @@ def _input(run: Run, options: Mapping[str, Any]) -> dict[str, Any]:
     for fault in run.strikes:
         row = {"action": fault.action, "targets": fault.targets, "start": fault.since, "end": fault.until}
         faults.append(row | {"effects": [effect.to_data() for effect in fault.effects]})
-    return {"seed": run.meta.seed, "history": history, "final": final, "faults": faults, **_of_own_hosts(run)}
+    about_run = {"seed": run.meta.seed, "seconds": run.meta.seconds, "faults": faults}
+    return {**about_run, "history": history, "final": final, **_of_own_hosts(run)}
 
 
 def _of_own_hosts(run: Run) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 import math
 
 NOTICE_SECONDS = 4
+LATE_SECONDS = 2  # a fault's last messages may arrive so long after its end
 
 
 def truth(run, name, time):
@@ -43,4 +44,4 @@ def lists_are_right(run):
 def lists_recover(run):
     """The lists are right again after the last fault."""
     last = max((fault["end"] or fault["start"] for fault in run["faults"]), default=0)
-    return judge(run, last + NOTICE_SECONDS)
+    return judge(run, last + LATE_SECONDS + NOTICE_SECONDS)

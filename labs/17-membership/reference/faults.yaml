@@ -8,6 +8,6 @@ cluster:
 timeline:
 - {at: 1s, partition: {shape: halves, of: "kind:member"}, for: 4s}
 nemesis: {hosts: [member], for: 5s}
-settle: 6.5s
+settle: 8s
 checks:
 - own: {run: checks.py:lists_recover}

@@ -14,6 +14,7 @@ from cluster._base.errors import UsageError
 from cluster._course.labs.process.guards import MEMORY_BYTES
 from cluster._course.labs.scenarios.requests import BROKEN, OK, UNTESTED, Answer, Judged
 from cluster._course.labs.scenarios.stage import Stage
+from cluster._experiments.checkers import message_counts
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.checkers.measures import measures_of
 from cluster._experiments.checkers.registry import evaluate, verdict_of
@@ -123,10 +124,12 @@ def _judged(case: Case, run: Run, whole: Verdict, result: CheckResult) -> Judged
     finding = result.finding
     is_own_reason = not result.as_expected and verdict.failed_event is None
     sentence = finding.summary.removeprefix(f"{finding.variant}: ") if is_own_reason else verdict.reason
+    if is_own_reason and finding.check == message_counts.NAME and finding.missing == "data":
+        sentence = "none of the messages that it counts was sent"  # the check's own advice is for the teacher
     if verdict.outcome == "violated":
         return Judged(BROKEN, sentence)
     if verdict.missing == "fault":
         return Judged(UNTESTED, verdict.reason)
     if case.is_scripted or verdict.could_not_start or _has_failed(finding):
-        return Judged(BROKEN, f"it cannot be judged: {sentence}")
+        return Judged(BROKEN, f"the run has to show that it holds, but {sentence}")
     return Judged(UNTESTED, sentence)

@@ -49,11 +49,15 @@ class Prepared:
     def statement(self, rule: str) -> str:
         """Returns what a rule demands. That of a function is the first paragraph of its docstring."""
         check = self.scenario.checks[self.rules.index(rule)]
+        if check.check == message_counts.NAME:
+            return message_counts.limits_in_words(check.options)
         file, _, name = str(check.options.get("run", "")).rpartition(":")
         statements = ast.parse(self.files.get(Path(file).name, "")).body
         function = next((each for each in statements if isinstance(each, ast.FunctionDef) and each.name == name), None)
         text = (function and ast.get_docstring(function)) or CHECKS[check.check].doc
-        return " ".join(text.partition("\n\n")[0].split()).removesuffix(".")
+        text = " ".join(text.partition("\n\n")[0].split()).removesuffix(".")
+        limits = ", ".join(f"{name}: {value}" for name, value in check.options.items())
+        return f"{text}, with {limits}" if limits and not file else text
 
 
 def trials_of(lab: Lab) -> ScenarioTrials:

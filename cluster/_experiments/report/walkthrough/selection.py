@@ -10,6 +10,7 @@
 4. Each fault is listed, with the restart and the first late message after it. A check of the end, such as that for lost
    writes, may name only steps before the fault. So later choices are listed too, and later faults if no other is.
 5. From the first fault on, a host that takes a role which no other host has is listed, and so is a rare decision.
+6. A message that a listed step gets once more is also listed with its first arrival.
 """
 
 from __future__ import annotations
@@ -49,6 +50,7 @@ def select(run: Run, verdict: Verdict, steps: Steps) -> list[Step]:
         chosen.update(rivals, _last_own_values(named[0].before, after), _partners(rivals, named[0].host))
     elif not named and (overdue := broken_rules(run)):
         chosen.update(_last_changes(step for step in after if step.time <= overdue[0].time).values())
+    chosen.update([sent.first_arrival for step in chosen for sent in step.received if sent.first_arrival])
     turns = {*filter(_takes_role, after), *_rare_decisions(after, earlier)} - chosen
     listed = _without_superseded(list(filter((chosen | turns).__contains__, earlier)), turns)
     if ending_rule(run) is None and verdict.failed_event is None:

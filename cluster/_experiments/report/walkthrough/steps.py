@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from dataclasses import dataclass, field
-from itertools import count
-from operator import attrgetter
+from itertools import chain, count
+from operator import attrgetter, itemgetter
 from typing import Any
 
 from cluster._experiments.history.run import InjectedFault, Run
@@ -24,6 +24,8 @@ from cluster._world.shown_states import STATE, UP, ShownStates, State
 
 _SAME_STEP = 0.003
 """Seconds after a host's last event within which the next one belongs to the same step. A few syncs fit into them."""
+_BEFORE_ALL = -1
+"""This number puts a restart before the start that it causes at the same instant."""
 _ENDS = ("crash", "exit")
 _ORDER = attrgetter("time", "number")
 
@@ -41,6 +43,7 @@ class Sent:
     call: Sent | None
     is_lost: bool = False
     arrivals: int = 0
+    first_arrival: Step | None = None
     answers_earlier_call: bool = False
     """Whether its receiver had sent the same kind to the same host again by then, and may no longer wait for it."""
 
@@ -92,6 +95,7 @@ class Steps:
         self._last_sent: dict[tuple[str, str, str], Sent] = {}
         """The key is a sender, a receiver and a kind."""
         self._by_host: dict[str, list[Step]] = {}
+        self._before_ends: list[tuple[float, dict[str, State]]] = []
         self._numbers = count()
         for record in run.records:
             self._read(record)
@@ -136,6 +140,7 @@ class Steps:
         step.last_time = time
         if sent := self._messages.get((record[6], record[8])):
             sent.arrivals, sent.is_lost = sent.arrivals + 1, False
+            sent.first_arrival = sent.first_arrival or step
             step.received.append(sent)
             if call := sent.call:
                 sent.answers_earlier_call = self._last_sent[host, call.receiver, call.kind].time > call.time
@@ -148,6 +153,7 @@ class Steps:
         elif event == DECISION and data["rule"].startswith(own_words.PREFIX):
             self._continue(record).decisions.append(record)
         elif event in _ENDS and (last := self.at(host, time)):
+            self._before_ends.append((time, dict(self.states.latest)))
             last.has_ended = True
             last.notes.append(record)
         step = self._continue(record) if event == STATE else None
@@ -187,8 +193,14 @@ class Steps:
         """A choice belongs to the step in which its moment lies."""
         step = self.at(str(fault.args.get("host")), fault.since)
         if step is None or fault.since - step.last_time > _SAME_STEP:
-            later = min((each for each in self.all if each.time > fault.since), key=_ORDER, default=None)
-            before = later.before if later else self.states.latest
-            step = Step(next(self._numbers), fault.since, "", before, fault.since, fault.since)
+            restarts = any(each.is_start and each.time == fault.since for each in self.all) and fault.since > 0
+            number = _BEFORE_ALL if restarts else next(self._numbers)
+            step = Step(number, fault.since, "", self._states_before(fault.since), fault.since, fault.since)
             self.all.append(step)
         step.faults.append(fault)
+
+    def _states_before(self, time: float) -> dict[str, State]:
+        """A host that a fault of this moment ends is still up in them."""
+        ends = (each for each in self._before_ends if each[0] >= time)
+        later = ((step.time, step.before) for step in sorted(self.all, key=_ORDER) if step.time > time)
+        return min(chain(ends, later), key=itemgetter(0), default=(time, self.states.latest))[1]

@@ -117,7 +117,8 @@ class _Wording:
             age = step.time - sent.time
             late = f", sent {_duration(age)} ago" if step.has_late_message and age > 0.003 else ""
             earlier = ", in answer to an earlier call" if sent.answers_earlier_call else ""
-            yield f"{step.host} gets {self._message(sent)} from {sent.sender}{late}{earlier}"
+            again = "" if sent.first_arrival is step else " once more"
+            yield f"{step.host} gets {self._message(sent)} from {sent.sender}{again}{late}{earlier}"
         if len(step.received) > _MOST_LINES:
             yield f"{step.host} gets {counted(len(step.received) - _MOST_LINES, 'further message')}"
         if step.received and step.waited:

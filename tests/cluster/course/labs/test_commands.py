@@ -44,7 +44,9 @@ def test_a_handout_has_no_reference_and_its_first_failure_has_a_page(lab, name):
     lab(f"start {name} mine --student ada")
     given = {path.name: path.read_text() for path in Path("mine").iterdir()}
     definition = shipped_lab(name)
-    assert not set(definition.files("reference", definition.parameters_of("ada")).values()) & set(given.values())
+    reference = definition.files("reference", definition.parameters_of("ada"))
+    secret = definition.written(definition.parameters_of("ada")) if definition.scenarios else reference
+    assert not {reference[name] for name in secret} & set(given.values())
     assert "$" not in given["README.md"]
     assert "broken: " in lab("check mine --seed 0", 1)
     assert "rule-named" not in Path("mine/trace.txt").read_text()

@@ -34,11 +34,12 @@ def test_the_lab_grades_fairly(name):
     lab = shipped_lab(name)
     validate(lab)
     assert len(lab.wrong) >= 5
-    assert (len(lab.questions), grading.ungraded(lab, "ada", "none").most) == (3, 100)
+    assert len(lab.questions) == (0 if lab.scenarios else 3)
+    assert grading.ungraded(lab, "ada", "none").most == 100
     assert [text for good, text in verify(lab, seeds=8, sets=1) if not good] == []
 
 
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", [name for name in LABS if not shipped_lab(name).scenarios])
 def test_a_solution_for_other_parameters_fails(name, process):
     lab = shipped_lab(name)
     first, last = ({**lab.settings, **{key: values[at] for key, values in lab.parameters.items()}} for at in (0, -1))

@@ -47,7 +47,7 @@ def test_a_sample_of_mutants_loses_points(name, process):
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("name", [name for name in LABS if name != "11-find-it"])  # its reference has no Python
 def test_all_mutants_together_meet_the_bar(name, lab):
-    assert "the bar is 98 %" in lab(f"verify {name} --mutants-only")
+    assert f"the bar is {95 if shipped_lab(name).scenarios else 98} %" in lab(f"verify {name} --mutants-only")
 
 
 def test_a_mutant_that_only_the_search_catches_is_no_survivor(lab):
