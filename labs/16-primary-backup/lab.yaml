@@ -13,10 +13,13 @@ trials:
 - scenario: old-primary.yaml
   points: {linearizable: {points: 15, safety: true}}
 - scenario: faults.yaml
-  points: {linearizable: {points: 20, safety: true}}
+  points: {linearizable: {points: 15, safety: true}}
   search: 150
 - scenario: bad-network.yaml
   points: {linearizable: {points: 10, safety: true}, availability: 5}
+  hidden: true
+- scenario: two-primaries.yaml
+  points: {linearizable: {points: 5, safety: true}}
   hidden: true
 - scenario: late-backup.yaml
   points: {linearizable: {points: 5, safety: true}}

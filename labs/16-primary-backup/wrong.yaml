@@ -3,7 +3,7 @@ read-without-backup:
   says: the read by readers-client-0
   replace: {'and await self.tell_backup(view, "forward", message.body)': 'and (message.body["f"] == "read" or await self.tell_backup(view, "forward", message.body))'}
 ready-before-transfer:
-  check: hidden-3
+  check: hidden-4
   says: is not linearizable
   replace: {'"ready": self.ready})': '"ready": self.view["number"]})'}
 performs-twice:

@@ -58,7 +58,8 @@ def audited(run):
     """The auditor hears of each answer."""
     heard = sum(each["rule"] == "served" for each in run["decisions"])
     answered = sum(not each["final"] for each in run["history"])
-    return {"verdict": "ok" if heard >= answered - 3 else "violated", "reason": f"{heard} heard", "measures": {"n": heard}}
+    verdict = "ok" if heard >= answered - 3 else "violated"
+    return {"verdict": verdict, "reason": f"{heard} heard", "measures": {"n": heard}}
 '''
 HIDDEN_CHECK = (
     'def zebra(run):\n    return {"verdict": "ok" if run["final"]["reads"] else "violated", "reason": "zebra"}\n'

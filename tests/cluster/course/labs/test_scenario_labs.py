@@ -4,7 +4,7 @@ import csv
 import json
 import os
 import re
-import subprocess
+import subprocess  # noqa: TID251
 import sys
 import webbrowser
 import zipfile
@@ -60,10 +60,9 @@ def test_the_reference_has_all_points_and_the_skeleton_none(lab):
     lab("start mine empty")
     assert "0 of 80 points" in lab("check empty", 1)
     hand_in(lab, "ada")
-    assert (
-        "search: no rule is broken within 20 runs of crashes.\n\nnote: hidden trials, which only your teacher plays, have 20 further points\nada: 80 of 80"
-        in lab("check ada")
-    )
+    text = lab("check ada")
+    assert "search: no rule is broken within 20 runs of crashes." in text
+    assert "only your teacher plays, have 20 further points\nada: 80 of 80" in text
     assert "ada: 100 of 100" in lab("grade ada --lab mine --key key")
 
 
