@@ -721,7 +721,7 @@ EFFECTS = ("asyncio", "msgpack", "logging", "uuid")
 """What a shell may use besides, and a pure module may not."""
 CLOCKS = ("datetime.datetime.now", "datetime.datetime.utcnow", "datetime.datetime.today", "datetime.date.today")
 SHELLS_BY_FOLDER = {
-    "cluster/_course/labs/scenarios": "stage",
+    "cluster/_course/labs/scenarios": "mounting",
     "cluster/_course/labs/shells": "long_run memory",
     "cluster/_kubernetes/upstream": "hosts",
     "cluster/_kubernetes/addons": "install",

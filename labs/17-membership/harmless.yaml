@@ -28,9 +28,9 @@
     - 'rounds += 2'
   why: The rounds only have to rise.
 - place: 'member.py Member.listen'
-  old: 'message.reply([name for name, time in self.heard.items() if self.host.monotonic() - time < SILENCE])'
+  old: 'message.reply([name for name, time in self.last_news.items() if self.host.monotonic() - time < SILENCE])'
   new:
-    - 'message.reply([name for name, time in self.heard.items() if self.host.monotonic() - time <= SILENCE])'
+    - 'message.reply([name for name, time in self.last_news.items() if self.host.monotonic() - time <= SILENCE])'
   why: A silence of exactly that length is within the rules either way.
 - place: 'member.py Member.listen'
   old: 'for name, beat in zip(self.names, message.body, strict=True):'

@@ -17,4 +17,4 @@ gossips-too-often:
 gives-up-on-the-dead:
   check: faults/lists_recover
   says: which has been running
-  replace: {'host.send(peer, ': 'if host.monotonic() - self.heard.get(peer, host.monotonic()) < SILENCE: host.send(peer, '}
+  replace: {'host.send(peer, ': 'if host.monotonic() - self.last_news.get(peer, host.monotonic()) < SILENCE: host.send(peer, '}

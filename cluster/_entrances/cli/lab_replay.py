@@ -77,7 +77,7 @@ def _replay_calls(solution: Solution, folder: Path, options: Sequence[str], want
 
 def _replay_scenario(solution: Solution, folder: Path, options: Sequence[str], wanted: Replay) -> int:
     try:
-        played, told, failure = trial.replay(solution, wanted.seed, wanted.rule, wanted.order)
+        played, explanation, failure = trial.replay(solution, wanted.seed, wanted.rule, wanted.order)
     except SolutionError as error:
         click.echo(str(error))
         return 2
@@ -85,14 +85,14 @@ def _replay_scenario(solution: Solution, folder: Path, options: Sequence[str], w
         click.echo(explain.five_lines(failure, str(folder), options))
     else:
         run = f"under seed {wanted.seed}" if wanted.order is None else "in this order"
-        click.echo(f"no rule is broken {run}; {played.file}: {one_line(told.sentence)}")
+        click.echo(f"no rule is broken {run}; {played.file}: {one_line(explanation.sentence)}")
     if played.hidden:  # the folder may go back to its student
         folder = Path(tempfile.mkdtemp(prefix="capstan-hidden-trial-"))
-    click.echo(f"\nevery step: {_write(folder, TRACE, told.files.get(TRACE, ''))}")
-    _show(_write(folder, PAGE, told.files.get(PAGE, "")), told.time, wanted.show)
+    click.echo(f"\nevery step: {_write(folder, TRACE, explanation.files.get(TRACE, ''))}")
+    _show(_write(folder, PAGE, explanation.files.get(PAGE, "")), explanation.time, wanted.show)
     if folder.is_dir() and not played.hidden:
-        click.echo(f"by hand:    {command_line('ui', _write(folder, SCENARIO, told.files.get(SCENARIO, '')))}")
-    return 2 if told.is_error else int(bool(failure))
+        click.echo(f"by hand:    {command_line('ui', _write(folder, SCENARIO, explanation.files.get(SCENARIO, '')))}")
+    return 2 if explanation.is_error else int(bool(failure))
 
 
 def _write(folder: Path, name: str, text: str) -> Path:

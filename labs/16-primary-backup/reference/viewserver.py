@@ -6,15 +6,15 @@ DEAD_SECONDS = 0.5
 async def run(host):
     number, ready = 0, 0
     primary = backup = None
-    heard = {}
+    pinged = {}
     while True:
         message = await host.receive("ping", "primary")
         if message.kind == "primary":
             message.reply(primary and primary[0])
             continue
         member, now = (message.sender, message.body["boot"]), host.monotonic()
-        heard[member] = now
-        alive = [each for each in heard if now - heard[each] < DEAD_SECONDS]
+        pinged[member] = now
+        alive = [each for each in pinged if now - pinged[each] < DEAD_SECONDS]
         if member == primary:
             ready = max(ready, message.body["ready"])
         before = primary, backup

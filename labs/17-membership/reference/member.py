@@ -15,11 +15,11 @@ class Member:
     def __init__(self, host):
         self.host, self.names = host, host.hosts()
         self.beats = {name: [0, 0] for name in self.names}
-        self.heard = {}
+        self.last_news = {}
 
     def learn(self, name, beat):
         if beat > self.beats[name]:
-            self.beats[name], self.heard[name] = beat, self.host.monotonic()
+            self.beats[name], self.last_news[name] = beat, self.host.monotonic()
 
     async def gossip(self):
         host, rounds = self.host, 0
@@ -34,7 +34,7 @@ class Member:
         while True:
             message = await self.host.receive("beats", "members")
             if message.kind == "members":
-                message.reply([name for name, time in self.heard.items() if self.host.monotonic() - time < SILENCE])
+                message.reply([name for name, time in self.last_news.items() if self.host.monotonic() - time < SILENCE])
             else:
                 for name, beat in zip(self.names, message.body, strict=True):
                     self.learn(name, beat)

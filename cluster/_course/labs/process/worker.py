@@ -73,14 +73,14 @@ class Worker:
     def scenario(self, verb: str, setup: list[Any], *arguments: Any) -> Any:
         """Serves a trial that is a scenario. The other labs do without the simulator, which is a slow import."""
         from cluster._course.labs.scenarios import findings, judging
+        from cluster._course.labs.scenarios.mounting import MountedTrial
         from cluster._course.labs.scenarios.requests import Setup
-        from cluster._course.labs.scenarios.stage import Stage
 
         verbs: dict[str, Callable[..., Any]] = {"play": judging.play, "search": findings.search}
-        verbs |= {"tell_seed": findings.tell_seed, "tell_order": findings.tell_order}
-        stage = Stage(reader(Setup, "the trial")(setup))
-        with stage.entered(self._guards):
-            return verbs[verb](stage, *arguments)
+        verbs |= {"explain_seed": findings.explain_seed, "explain_order": findings.explain_order}
+        trial = MountedTrial(reader(Setup, "the trial")(setup))
+        with trial.entered(self._guards):
+            return verbs[verb](trial, *arguments)
 
     def take_seconds(self) -> float:
         return self._guards.take_seconds()

@@ -17,7 +17,7 @@ new_lab      makes a lab from a scenario
 In the solution's process:
 
 requests     has the values that pass between the two
-stage        mounts the files of a trial, and holds its runs to their limits
+mounting     mounts the files of a trial, and holds its runs to their limits
 judging      judges each check of a run by itself
-findings     searches, shrinks a failure, and tells it as steps and as a page
+findings     searches, shrinks a failure, and explains it as steps and as a page
 """

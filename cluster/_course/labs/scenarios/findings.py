@@ -1,6 +1,6 @@
-"""Searches a trial, shrinks its failures, and tells them as steps and as a page.
+"""Searches a trial, shrinks its failures, and explains them as steps and as a page.
 
-Everything here is bounded by runs and messages, so each machine finds the same and tells it alike.
+Everything here is bounded by runs and messages, so each machine finds the same and explains it alike.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from itertools import count, islice
 from cluster._base.errors import UsageError
 from cluster._course.labs.mappings import parse_mapping
 from cluster._course.labs.scenarios.judging import Case, Outcome, case_of, run_once, runs_of
-from cluster._course.labs.scenarios.requests import PAGE, SCENARIO, SEARCH_MESSAGES, TRACE, Searched, Told
-from cluster._course.labs.scenarios.stage import Stage, as_beside_its_files
+from cluster._course.labs.scenarios.mounting import MountedTrial, as_beside_its_files
+from cluster._course.labs.scenarios.requests import PAGE, SCENARIO, SEARCH_MESSAGES, TRACE, Explanation, Searched
 from cluster._experiments.campaign import aimed_job
 from cluster._experiments.campaign.ddmin import minimize
 from cluster._experiments.campaign.reductions import reduced_plans
@@ -41,15 +41,15 @@ _MOST_TRACE = 4 << 20
 """Letters of a trace. The page and the trace have to fit into one answer."""
 
 
-def tell_seed(stage: Stage, seed: int, wanted: int, with_files: bool) -> Told:
-    """Tells the run of a seed that breaks the check with the number `wanted`, or else the first that breaks any."""
-    outcomes = list(runs_of(case_of(stage.scenario, seed)))
+def explain_seed(trial: MountedTrial, seed: int, wanted: int, with_files: bool) -> Explanation:
+    """Explains the run of a seed that breaks the check with the number `wanted`, or else the first that breaks any."""
+    outcomes = list(runs_of(case_of(trial.scenario, seed)))
     failing = [each for each in outcomes if each.error or each.broken]
     outcome = next((each for each in failing if wanted in each.broken), failing[0] if failing else outcomes[-1])
     number = wanted if wanted in outcome.broken else next(iter(outcome.broken), None)
     if failing and not outcome.case.is_scripted:
         outcome = _with_fewer_faults(outcome, number)
-    return replace(_told(outcome, number, with_files), seed=seed)
+    return replace(_explained(outcome, number, with_files), seed=seed)
 
 
 def _with_fewer_faults(first: Outcome, number: int | None) -> Outcome:
@@ -73,15 +73,15 @@ def _with_fewer_faults(first: Outcome, number: int | None) -> Outcome:
     return best[-1]
 
 
-def search(stage: Stage, runs: int, shrinks: bool) -> Searched:
+def search(trial: MountedTrial, runs: int, shrinks: bool) -> Searched:
     """Goes on after a finding, without the checks that it has broken."""
-    scenario = stage.scenario
+    scenario = trial.scenario
     planner = Planner(assumptions_of(scenario), 0)
     case = Case(aimed_job.without_nemesis(scenario), tuple(range(len(scenario.checks))), False)
-    most, made = runs * SEARCH_MESSAGES * stage.setup.effort, 0
+    most, made = runs * SEARCH_MESSAGES * trial.setup.effort, 0
     failing: list[tuple[Case, Attempt, Trace, str]] = []
     for number in range(runs):
-        if not case.numbers or stage.messages >= most:
+        if not case.numbers or trial.messages >= most:
             break
         attempt = planner.plan(number)
         result, trace = aimed_job.make_attempt(case.scenario, planner.assumptions, attempt)
@@ -92,11 +92,13 @@ def search(stage: Stage, runs: int, shrinks: bool) -> Searched:
             failing.append((case, attempt, trace, result.findings[0]))
             case = case.with_only(() if outcome.error else (n for n in case.numbers if n not in outcome.broken))
     found = (_finding(*each, planner, shrinks) for each in failing)
-    return Searched(made, [told for group in found for told in group])
+    return Searched(made, [explanation for group in found for explanation in group])
 
 
-def _finding(case: Case, attempt: Attempt, trace: Trace, kind: str, planner: Planner, shrinks: bool) -> list[Told]:
-    """Shrinking keeps only one kind of violation. So any other check that the run breaks is told as it was found."""
+def _finding(
+    case: Case, attempt: Attempt, trace: Trace, kind: str, planner: Planner, shrinks: bool
+) -> list[Explanation]:
+    """Shrinking keeps one kind of violation. Any other check that the run breaks is explained as it was found."""
     outcomes = [run_once(_chosen(case, trace))]
     if shrinks:
         shrinker = ChoiceShrinker(attempt, trace, planner, _trial_of(case.scenario, planner.assumptions, kind))
@@ -104,9 +106,9 @@ def _finding(case: Case, attempt: Attempt, trace: Trace, kind: str, planner: Pla
             shrinker.shrink()
         outcomes.insert(0, run_once(_chosen(case, shrinker.best)))
     if outcomes[-1].error:
-        return [_told_order(next(each for each in outcomes if each.error), None)]
+        return [_explained_order(next(each for each in outcomes if each.error), None)]
     broken = outcomes[-1].broken
-    return [_told_order(next(each for each in outcomes if number in each.broken), number) for number in broken]
+    return [_explained_order(next(each for each in outcomes if number in each.broken), number) for number in broken]
 
 
 def _trial_of(
@@ -128,16 +130,16 @@ def _chosen(case: Case, trace: Trace) -> Case:
     return case._replace(scenario=chosen)
 
 
-def _told_order(outcome: Outcome, number: int | None) -> Told:
+def _explained_order(outcome: Outcome, number: int | None) -> Explanation:
     scenario = outcome.case.scenario
     choices = [choice.to_data() for choice in scenario.choices]
     order = json.dumps({"seed": scenario.seed, "duration": scenario.seconds, "choices": choices})
-    return replace(_told(outcome, number, False), order=order)
+    return replace(_explained(outcome, number, False), order=order)
 
 
-def tell_order(stage: Stage, order: str, wanted: int) -> Told:
-    """Tells the run with the choices of a finding. Raises UsageError if the text has none."""
-    scenario = stage.scenario
+def explain_order(trial: MountedTrial, order: str, wanted: int) -> Explanation:
+    """Explains the run with the choices of a finding. Raises UsageError if the text has none."""
+    scenario = trial.scenario
     given = parse_mapping(order, "--order")
     if given.keys() != {"seed", "duration", "choices"}:
         raise UsageError("not an order of choices", place="--order", remedy="copy it from a line `again:`")
@@ -147,11 +149,11 @@ def tell_order(stage: Stage, order: str, wanted: int) -> Told:
     outcomes = list(runs_of(Case(chosen, tuple(range(len(plain.checks))), False)))
     outcome = next((each for each in outcomes if each.error or wanted in each.broken), outcomes[0])
     number = wanted if wanted in outcome.broken else next(iter(outcome.broken), None)
-    return replace(_told(outcome, number, True), order=order)
+    return replace(_explained(outcome, number, True), order=order)
 
 
-def _told(outcome: Outcome, number: int | None, with_files: bool) -> Told:
-    """With None for `number`, it tells the error, or else why no check is broken."""
+def _explained(outcome: Outcome, number: int | None, with_files: bool) -> Explanation:
+    """With None for `number`, it explains the error, or else why no check is broken."""
     run, verdict = outcome.run, outcome.verdict
     checks, sentence = list(outcome.case.numbers if outcome.error else ()), outcome.error or verdict.reason
     if number is not None:
@@ -164,7 +166,7 @@ def _told(outcome: Outcome, number: int | None, with_files: bool) -> Told:
         seen = []
     time = _time_of(run, verdict)
     files = _files_of(outcome, time) if with_files else {}
-    return Told(checks, sentence, seen, steps, run.meta.seed, time, bool(outcome.error), files=files)
+    return Explanation(checks, sentence, seen, steps, run.meta.seed, time, bool(outcome.error), files=files)
 
 
 def _time_of(run: Run, verdict: Verdict) -> float:

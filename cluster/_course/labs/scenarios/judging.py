@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.process.guards import MEMORY_BYTES
+from cluster._course.labs.scenarios.mounting import MountedTrial
 from cluster._course.labs.scenarios.requests import BROKEN, OK, UNTESTED, Answer, Judged
-from cluster._course.labs.scenarios.stage import Stage
 from cluster._experiments.checkers import message_counts
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.checkers.measures import measures_of
@@ -83,8 +83,8 @@ def runs_of(case: Case) -> Iterator[Outcome]:
         case = case.with_only(number for number in case.numbers if number not in outcome.checks)
 
 
-def play(stage: Stage, seed: int) -> Answer:
-    scenario = stage.scenario
+def play(trial: MountedTrial, seed: int) -> Answer:
+    scenario = trial.scenario
     try:
         outcomes = list(runs_of(case_of(scenario, seed)))
     except UsageError as error:

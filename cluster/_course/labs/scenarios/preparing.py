@@ -192,6 +192,9 @@ def students_files(lab: Lab) -> list[str]:
 
 
 def _require_marks(lab: Lab) -> None:
+    if (folder := lab.folder / "skeleton").exists():
+        remedy = "remove it, and mark the solution's lines in the folder reference"
+        raise UsageError("a lab of scenarios gets its skeleton from its marks", place=str(folder), remedy=remedy)
     trials, parameters = trials_of(lab), lab.parameters_of("")
     files, skeleton = lab.files("reference", parameters), lab.files("skeleton", parameters)
     if not any(marked_parts(files[name], name) for name in students_files(lab)):

@@ -50,7 +50,7 @@ class Answer:
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
+class Explanation:
     """A run as a student reads it. `checks` are the numbers of those that it breaks, and `seen` is their proof.
 
     `order` repeats it, if no seed does. `files` are its page, its trace and its scenario, if they were asked for."""
@@ -69,4 +69,4 @@ class Told:
 @dataclass(frozen=True, slots=True)
 class Searched:
     runs: int
-    found: list[Told]
+    found: list[Explanation]

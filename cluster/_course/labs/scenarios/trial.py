@@ -14,7 +14,7 @@ from cluster._course.labs.process.values import NonsenseError, reader
 from cluster._course.labs.scenarios.fields import Trial
 from cluster._course.labs.scenarios.handed_out import needed_by
 from cluster._course.labs.scenarios.preparing import Prepared, check_names, prepared, trials_of
-from cluster._course.labs.scenarios.requests import BROKEN, OK, Answer, Searched, Setup, Told
+from cluster._course.labs.scenarios.requests import BROKEN, OK, Answer, Explanation, Searched, Setup
 from cluster._course.labs.search.world import Outcome
 from cluster._course.labs.simulation import Failure, Simulation, Solution
 
@@ -56,17 +56,19 @@ def play(sim: Simulation) -> None:
         else:
             sim.doubts[rule] = one_line(judged.sentence)
         if judged.outcome == BROKEN:
-            sim.failures[rule] = _failure(each, rule, Told([], judged.sentence, [], [], sim.seed, 0.0))
+            sim.failures[rule] = _failure(each, rule, Explanation([], judged.sentence, [], [], sim.seed, 0.0))
 
 
-def _failure(each: Prepared, rule: str, told: Told) -> Failure:
+def _failure(each: Prepared, rule: str, explanation: Explanation) -> Failure:
     points = each.trial.points[check_names(each.scenario)[each.rules.index(rule)]]
-    seen = "\n".join(map(one_line, told.seen))
-    steps = tuple(_printable(line) for line in told.steps)
-    failure = Failure(rule, one_line(told.sentence), seen, told.seed, each.trial.name, told.time, "", steps=steps)
+    seen = "\n".join(map(one_line, explanation.seen))
+    steps = tuple(_printable(line) for line in explanation.steps)
+    failure = Failure(
+        rule, one_line(explanation.sentence), seen, explanation.seed, each.trial.name, explanation.time, "", steps=steps
+    )
     statement = f"{each.statement(rule)} ({each.trial.file})"
-    is_unsafe = points.safety and not told.is_error
-    return replace(failure, order=one_line(told.order, _LONGEST_ORDER), unsafe=is_unsafe, statement=statement)
+    is_unsafe = points.safety and not explanation.is_error
+    return replace(failure, order=one_line(explanation.order, _LONGEST_ORDER), unsafe=is_unsafe, statement=statement)
 
 
 def _printable(line: str) -> str:
@@ -78,8 +80,8 @@ def with_steps(solution: Solution, failure: Failure) -> Failure:
     """Returns a seed's failure as a finding: shrunk, and with its steps. Raises SolutionError."""
     each = prepared(solution.lab, failure.trial, solution.parameters)
     number = each.rules.index(failure.rule)
-    told = _ask(solution, each, Told, "tell_seed", failure.seed, number, False)
-    return _failure(each, failure.rule, told) if number in told.checks else failure
+    explanation = _ask(solution, each, Explanation, "explain_seed", failure.seed, number, False)
+    return _failure(each, failure.rule, explanation) if number in explanation.checks else failure
 
 
 def search(solution: Solution, factor: float) -> Outcome:
@@ -97,14 +99,14 @@ def search(solution: Solution, factor: float) -> Outcome:
 def _search_trial(solution: Solution, work: tuple[str, float]) -> tuple[int, list[Failure]]:
     each = prepared(solution.lab, work[0], solution.parameters)
     searched = _ask(solution, each, Searched, "search", round(each.trial.search * work[1]), solution.explains)
-    return searched.runs, [failure for told in searched.found for failure in _failures(each, told)]
+    return searched.runs, [failure for explanation in searched.found for failure in _failures(each, explanation)]
 
 
-def _failures(each: Prepared, told: Told) -> Iterator[Failure]:
-    return (_failure(each, rule, told) for number, rule in enumerate(each.rules) if number in told.checks)
+def _failures(each: Prepared, explanation: Explanation) -> Iterator[Failure]:
+    return (_failure(each, rule, explanation) for number, rule in enumerate(each.rules) if number in explanation.checks)
 
 
-def replay(solution: Solution, seed: int, rule: str, order: str | None) -> tuple[Trial, Told, Failure | None]:
+def replay(solution: Solution, seed: int, rule: str, order: str | None) -> tuple[Trial, Explanation, Failure | None]:
     """Repeats the trial of a rule with its page and its trace. Without a rule, it is the first that fails worst.
 
     Raises UsageError for a rule that the lab does not have, and SolutionError."""
@@ -116,12 +118,12 @@ def replay(solution: Solution, seed: int, rule: str, order: str | None) -> tuple
         )
     if trial is not None and order is not None and not trial.search:
         raise UsageError(f"the trial of {rule} has no search", place="--order")
-    tellings = []
+    explanations = []
     for name in [trial.name] if trial else [each.name for each in trials_of(lab).public()]:
         each = prepared(lab, name, solution.parameters)
         number = each.rules.index(rule) if rule else -1
-        arguments = ("tell_seed", seed, number, True) if order is None else ("tell_order", order, number)
-        tellings.append((each, _ask(solution, each, Told, *arguments)))
-    each, told = min(tellings, key=lambda pair: (not pair[1].is_error, not pair[1].checks))
-    failures = list(_failures(each, told))
-    return each.trial, told, min(failures, key=lambda failure: failure.rule != rule, default=None)
+        arguments = ("explain_seed", seed, number, True) if order is None else ("explain_order", order, number)
+        explanations.append((each, _ask(solution, each, Explanation, *arguments)))
+    each, explanation = min(explanations, key=lambda pair: (not pair[1].is_error, not pair[1].checks))
+    failures = list(_failures(each, explanation))
+    return each.trial, explanation, min(failures, key=lambda failure: failure.rule != rule, default=None)

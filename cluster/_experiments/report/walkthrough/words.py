@@ -78,11 +78,11 @@ def every_step(run: Run) -> Iterator[str]:
     run = run.for_showing()
     steps = Steps(run).all
     wording = _Wording(run, ())
-    told = [(step.time, wording.lines_of(step)) for step in steps]
+    entries = [(step.time, wording.lines_of(step)) for step in steps]
     for time, _, host, _, event, data in JOURNAL_SPOOLING.select(run.records, LOGGED):
         first, *others = LOGGED[event].format_map(data).split("\n")
-        told.append((time, [f"{time:7.3f} s  {host} prints: {first}", *others]))
-    for _, (first, *others) in sorted(told, key=itemgetter(0)):
+        entries.append((time, [f"{time:7.3f} s  {host} prints: {first}", *others]))
+    for _, (first, *others) in sorted(entries, key=itemgetter(0)):
         yield from map(printable, (first, *(_INDENT[4:] + line for line in others)))
 
 

@@ -35,7 +35,7 @@ _PUBLIC_NAMES = {
 """What a host can use of the package `capstan`."""
 
 
-class Stage:
+class MountedTrial:
     """One request's trial. `messages` counts those of the student's hosts in all of its runs."""
 
     def __init__(self, setup: Setup) -> None:
