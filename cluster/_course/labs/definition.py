@@ -183,7 +183,9 @@ def edited(files: Mapping[str, str], replace: Mapping[str, str], place: str) -> 
     result = dict(files)
     for old, new in replace.items():
         if (found := sum(text.count(old) for text in result.values())) != 1:
-            raise UsageError(f"{old!r} is {found} times in the reference", place=place, remedy="it must be there once")
+            where = " and ".join(file for file, text in result.items() if old in text)
+            remedy = f"it must be there once; it is in {where}" if where else "it must be there once"
+            raise UsageError(f"{old!r} is {found} times in the reference", place=place, remedy=remedy)
         result = {file: text.replace(old, str(new)) for file, text in result.items()}
     return result
 

@@ -15,6 +15,7 @@ from cluster._course.labs import grading
 from cluster._course.labs.definition import OTHER_RULES, Lab, WrongSolution, edited
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.process.parallel import in_order
+from cluster._course.labs.scenarios import preparing
 from cluster._course.labs.scenarios.handed_out import entry_points
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
@@ -127,6 +128,9 @@ def _points_of_reference(lab: Lab, tally: grading.Tally, seeds: int) -> Iterator
     for score in lost:
         example = f"; student and seed {score.failure.seed}: {score.failure.sentence}" if score.failure else ""
         yield False, f"reference: {_for_teacher(lab, score.name)} {score.reason}{example}"
+    if lab.scenarios and (blind := [s.name for s in lost if preparing.misses_students_records(lab, s.name)]):
+        remedy = "name your own kinds under `given` in lab.yaml, or see `self_reported`"
+        yield False, f"{_for_teacher(lab, blind[0])} gets no decisions and no states of the student's hosts; {remedy}"
     if not lost:
         yield True, f"reference: full points on {seeds} seeds"
     for name, held in tally.seldom_judged() if lab.scenarios and not lost else ():

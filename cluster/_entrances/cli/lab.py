@@ -308,6 +308,10 @@ def new_command(folder: Path, name: str, scenarios: Sequence[Path] = (), given: 
         handout.copy_lab(teachers_lab(name or "2"), folder)
         click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
     click.echo(f"    {command_line('lab', 'verify', folder)}")
+    try:
+        checked_lab(str(folder))
+    except UsageError as error:
+        click.echo(f"First mend this: {error}")
 
 
 lab_command.add_command(pack_command)

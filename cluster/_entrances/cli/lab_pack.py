@@ -11,7 +11,7 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
-from cluster._course.labs.definition import shipped_folders
+from cluster._course.labs.definition import COURSE, shipped_folders
 from cluster._course.labs.package import students_wheel
 from cluster._entrances.cli.lab_options import require_rubric, rubric_option, teachers_lab
 
@@ -33,4 +33,6 @@ def pack_command(names: Sequence[str], rubric: str | None, out: Path) -> None:
         f"{out / name} has {', '.join(lab.name for lab in labs)}. Under that very name, students install it with"
     )
     click.echo(f"    uv tool install --force {shlex.quote(f'./{name}')}")
-    click.echo("It has no readable solution, but Capstan's repository has them all. `lab grade` remarks on copies.")
+    is_known = any(lab.folder.parent == COURSE for lab in labs)
+    elsewhere = ", but Capstan's repository has those of the shipped labs" if is_known else ""
+    click.echo(f"It has no readable solution{elsewhere}. `lab grade` remarks on copies.")

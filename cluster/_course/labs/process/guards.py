@@ -76,6 +76,14 @@ def _charged_seconds() -> float:
     return _read_clock(_PROFILING_CLOCK) if sys.platform == "linux" else sum(os.times()[:2])
 
 
+def _likely_cause() -> str:
+    """Filling the memory takes CPU too, and on a slow machine that limit comes first."""
+    unit = 1 if sys.platform == "darwin" else 1024
+    if resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit > MEMORY_BYTES // 3:
+        return f"an endless loop, or more than {MEMORY_BYTES >> 30} GiB of memory?"
+    return "an endless loop?"
+
+
 def _place(frame: FrameType | None, *, unless_in: tuple[str, ...] = ()) -> str:
     """The innermost line of the solution; "" if there is none, or if it has called one of the modules `unless_in`."""
     while frame is not None and frame.f_globals.get("__name__") not in unless_in:
@@ -248,6 +256,8 @@ class Guards(io.TextIOBase):
     def _judge_opening(self, path: str, flags: int, frame: FrameType) -> Forbidden | str | None:
         if flags & (os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC):
             return WRITE
+        if path.startswith((PREFIX, GIVEN, "<")) and not os.path.lexists(path):
+            return None  # Python looks for the line of a syntax error, in a file that exists only by its name
         if _is_foreign_code(path, frame):
             return _FOREIGN
         self._refuse(READ)
@@ -276,7 +286,7 @@ class Guards(io.TextIOBase):
             return
         self.ticks_in_call += 1
         if self.ticks_in_call * TICK_SECONDS >= CALL_SECONDS:
-            self._stop(f"{place}: one call has computed for {CALL_SECONDS:g} s: an endless loop?")
+            self._stop(f"{place}: one call has computed for {CALL_SECONDS:g} s: {_likely_cause()}")
         if self._used > self._seconds:
             self._exhausted(f"{place}: too slow: all runs together may take {self._seconds} s of CPU")
 

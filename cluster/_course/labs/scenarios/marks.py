@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import re
+from difflib import get_close_matches
 
 from cluster._base.errors import UsageError
 
 BEGIN, END = "# BEGIN SOLUTION", "# END SOLUTION"
 _MARK = re.compile(r"#+\s*(BEGIN|END)[\s_-]*SOLUTION", re.IGNORECASE)
 """It also takes what only resembles a mark, since one that was missed would hand the solution out."""
+_LONGEST_MARK = 3
+"""A comment with more words is taken for a sentence."""
 _GAP = "# Your code goes here."
 
 
@@ -17,6 +20,7 @@ def marked_parts(text: str, place: str) -> list[range]:
     parts, begun = [], 0
     for number, line in enumerate(text.split("\n"), 1):
         if not (mark := _MARK.search(line)):
+            _refuse_near_miss(line, f"{place}:{number}")
             continue
         if line[: mark.start()].strip():
             raise UsageError("a mark follows code", place=f"{place}:{number}", remedy="give it a line of its own")
@@ -30,6 +34,21 @@ def marked_parts(text: str, place: str) -> list[range]:
     if begun:
         raise UsageError("this mark has no end", place=f"{place}:{begun}", remedy=f"add a line `{END}`")
     return parts
+
+
+def _refuse_near_miss(line: str, place: str) -> None:
+    """A misspelt pair of marks would hand its lines out."""
+    words = re.findall(r"[a-z]+", line.lower()) if line.lstrip().startswith("#") else []
+    if (
+        len(words) <= _LONGEST_MARK
+        and _has_like(words, "solution")
+        and _has_like(words, "begin", "start", "end", "stop")
+    ):
+        raise UsageError("this looks like a mark, and is none", place=place, remedy=f"write `{BEGIN}` or `{END}`")
+
+
+def _has_like(words: list[str], *wanted: str) -> bool:
+    return any(get_close_matches(each, words, cutoff=0.75) for each in wanted)
 
 
 def abridged(text: str, place: str) -> str:

@@ -114,6 +114,18 @@ def needs_of(lab: Lab, rule: str) -> list[str]:
     return [] if rule in grounded else grounded
 
 
+def misses_students_records(lab: Lab, rule: str) -> bool:
+    """Returns whether the rule is an own check whose file reads tables from which the student's hosts are left out."""
+    trial = trials_of(lab).trial_of(rule)
+    assert trial is not None
+    each = prepared(lab, trial.name)
+    check = each.scenario.checks[each.rules.index(rule)]
+    if check.check != own_programs.CHECK or rule not in each.grounded:
+        return False
+    nodes = ast.walk(ast.parse(each.files[Path(check.options["run"].rpartition(":")[0]).name]))
+    return any(isinstance(node, ast.Constant) and node.value in ("decisions", "states") for node in nodes)
+
+
 def _require_points(trial: Trial, names: list[str], place: str) -> None:
     if not names:
         raise UsageError(f"{trial.file} has no `checks`", place=place, remedy="state them, such as [linearizable]")

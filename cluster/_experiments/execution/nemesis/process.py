@@ -149,5 +149,7 @@ async def kill_after(act: ActionContext) -> ActionResult:
             await world.heal(rule)
         await restart_stopped(act.context, targets)
 
-    name = f"kill {act.listed(targets)} after message {n} of {join_names(kinds)}"
+    name = (
+        f"kill {act.listed(targets)} after message {n} of {'any kind' if list(kinds) == ['*'] else join_names(kinds)}"
+    )
     return ActionResult(name, targets, (), act.plain_args(), tuple(rules), undo=undo, spends_rules=True)

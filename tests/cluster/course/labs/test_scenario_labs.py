@@ -46,7 +46,8 @@ def test_the_example_of_the_guide_becomes_a_lab_that_is_fair(lab):
 
 def test_a_new_lab_has_points_for_each_check_and_is_refused_until_something_is_marked(lab):
     write({f"files/{name}": re.sub(r".*SOLUTION\n", "", text) for name, text in REFERENCE.items()})
-    lab("new made --scenario files/calm.yaml --scenario files/crashes.yaml --given auditor")
+    text = lab("new made --scenario files/calm.yaml --scenario files/crashes.yaml --given auditor")
+    assert "First mend this: " in text
     made = load_lab(Path("made"))
     assert (sum(check.points for check in made.checks.values()), len(made.checks)) == (100, 5)
     assert (made.requires, made.scenarios.trials["crashes"].search) == ("calm/linearizable", 100)
@@ -172,6 +173,13 @@ def test_verify_tells_of_a_reference_that_loses_and_of_points_for_nothing(lab):
     assert "FAIL hosts that do nothing: 10 points" in text
 
 
+def test_verify_tells_why_an_own_check_misses_the_records_of_a_kind_that_is_not_given(lab):
+    change("mine/lab.yaml", "given: [auditor]\n", "")
+    assert "calm/audited gets no decisions and no states of the student's" in lab(
+        "verify mine --seeds 1 --no-mutants", 1
+    )
+
+
 def test_a_generator_and_a_whole_cluster_run_in_a_lab(lab):
     write({"mine/reference/checks.py": GENERATOR, "mine/reference/calm.yaml": IN_A_CLUSTER})
     write({"mine/reference/server.py": ON_THE_STORE, "mine/reference/web.yaml": MANIFEST})
@@ -235,6 +243,7 @@ BAD = {
     "reaches": ("host._host.bus", "server.py:11: `_host` reaches into the simulator"),
     "shares": ("asyncio.shared = values", "server.py:11: `asyncio.shared` would be shared between hosts"),
     "imports": ("import cluster", "cluster is not available"),
+    "mistypes": ("if values", "server.py:11: SyntaxError: expected ':'"),
     "exits": ("raise SystemExit", "server.py:11: SystemExit"),
 }
 
@@ -269,6 +278,7 @@ def test_each_bad_hand_in_gets_its_reason_and_the_others_their_points(lab, tmp_p
         ("lab.yaml", "format: 2", "format: 3", "has format 3"),
         ("reference/server.py", "    # END SOLUTION\n", "", "server.py:7: this mark has no end"),
         ("reference/server.py", "    # BEGIN SOLUTION\n    import", "    import", "this mark is out of turn"),
+        ("reference/server.py", "LIMIT = 0", "# START SOLUTON", "server.py:3: this looks like a mark, and is none"),
         ("reference/zebra.yaml", "server.py:run", "server.py:other", "only a hidden trial asks students for other"),
         ("reference/calm.yaml", "checks.py:audited", "[./judge]", "a trial starts no program"),
     ],
