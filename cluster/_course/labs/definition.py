@@ -240,7 +240,7 @@ def load_lab(folder: Path) -> Lab:
     for holds, problem in (
         (lab.effort > 0, "`effort` must be at least 1"),
         (lab.rubric in RUBRICS, f"`rubric` must be {' or '.join(RUBRICS)}"),
-        (lab.requires in lab.checks, f"`requires` must name one of the checks: {', '.join(lab.checks)}"),
+        (lab.requires in lab.checks or scenarios, "`requires` must name one of the checks"),
         (lab.trials and lab.public > 0 and lab.hidden > 0, "a lab needs trials, public seeds and hidden seeds"),
         (all(c.points > 0 and 0 <= c.share <= 1 for c in lab.checks.values()), "points are above 0, shares 0 to 1"),
         (all(isinstance(c, list) and c for c in lab.parameters.values()), "a parameter is a list of its choices"),

@@ -138,8 +138,8 @@ def grade_text(grade: Grade, folder: str | None, explained: int | None = None) -
         lines += ["", _failure_text(grade, folder, failure)]
     if grade.search:
         lines += ["", *outcome_lines(grade.search)]
-        for number, found in enumerate(grade.search.failures[:explained]):
-            lines += [""] * bool(number) + [_failure_text(grade, folder, found)]
+        if found := grade.search.failures[:explained]:
+            lines.append("\n\n".join(_failure_text(grade, folder, each) for each in found))
         if unsafe := grade.search.unsafe:
             lines += ["", "search: a rule of safety is broken too:", _failure_text(grade, folder, unsafe)]
     lines += [f"\n{score.name}:\n{score.detail}" for score in grade.scores if score.detail]

@@ -171,6 +171,7 @@ class Tally:
         self._found: dict[str, Failure] = {}
         self._unsafe: dict[str, Failure] = {}
         self._doubts: dict[str, str] = {}
+        self.hidden_doubts: dict[str, secrecy.Secret] = {}
         self.notes: list[str] = []
         self.error = self.error_trial = ""
         self.error_seed: int | None = None
@@ -185,8 +186,11 @@ class Tally:
                 self._unsafe.setdefault(failure.rule, failure)
         if sim.error:
             self.error, self.error_seed, self.error_trial = sim.error, sim.seed, sim.trial
-        if not secrecy.is_hidden(self._lab, sim.trial):
-            self._doubts = {rule: f"under seed {sim.seed}, {why}" for rule, why in sim.doubts.items()} | self._doubts
+        for rule, why in sim.doubts.items():
+            if secrecy.is_hidden(self._lab, sim.trial):
+                self.hidden_doubts.setdefault(rule, secrecy.Secret(f"{rule} ({sim.trial}): {why}", sim.seed, rule))
+            else:
+                self._doubts.setdefault(rule, f"under seed {sim.seed}, {why}")
 
     def search(self, solution: Solution, factor: float) -> explore.Outcome | None:
         """Runs the search and counts its failure, unless the solution has no points to lose."""
@@ -259,8 +263,10 @@ class Tally:
         if self._held(name):
             return ""
         if name in self._doubts:
-            return f"unknown: {self._doubts[name]}"
-        cause = ", since another failure ended the runs early" if self._failed and not self._lab.scenarios else ""
+            return f"unknown, since no seed has put it to the test: {self._doubts[name]}"
+        if name in self.hidden_doubts:
+            return "unknown, since no seed has put it to the test; your teacher sees why"
+        cause = ", since another failure ended the runs early" if self._failed else ""
         return f"unknown: no run came so far{cause}"
 
     def _earned(self, name: str, check: Check) -> tuple[int, str]:
@@ -336,10 +342,10 @@ def grade(
     scores = [*tally.scores(hidden=solution.hidden), *score_questions(lab, [] if tally.error else own, answers)]
     notes = list(dict.fromkeys(tally.notes))
     found = Grade(lab, student, "", scores, tally.error, tally.error_seed, notes, search=outcome, unsafe=tally.unsafe())
-    return _for_student(solution, found, tally.error_trial) if lab.scenarios else found
+    return _for_student(solution, found, tally) if lab.scenarios else found
 
 
-def _for_student(solution: Solution, grade: Grade, error_trial: str) -> Grade:
+def _for_student(solution: Solution, grade: Grade, tally: Tally) -> Grade:
     """Returns the grade of a lab of scenarios with the steps of its failures, and without its hidden trials."""
     lab, scores, secrets = solution.lab, [], []
     for score in grade.scores:
@@ -350,9 +356,11 @@ def _for_student(solution: Solution, grade: Grade, error_trial: str) -> Grade:
         elif failure and not failure.order and not grade.error:
             with suppress(SolutionError):  # a shrunk run is no part of the grade, whatever the solution does in it
                 score = replace(score, failure=with_steps(solution, failure))
+        elif score.unknown and score.name in tally.hidden_doubts and not grade.error:
+            secrets.append(tally.hidden_doubts[score.name])
         scores.append(score)
-    if error_trial and secrecy.is_hidden(lab, error_trial):
-        secrets.append(secrecy.of_error(lab, error_trial, grade.error, grade.error_seed or 0))
+    if tally.error_trial and secrecy.is_hidden(lab, tally.error_trial):
+        secrets.append(secrecy.of_error(lab, tally.error_trial, grade.error, grade.error_seed or 0))
         grade = replace(grade, error=secrecy.ERROR, error_seed=None)
     if lab.hidden_points and not solution.hidden:
         grade.notes.append(f"hidden trials, which only your teacher plays, have {lab.hidden_points} further points")

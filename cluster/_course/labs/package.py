@@ -86,13 +86,12 @@ def _abridged_files(lab: Lab) -> Iterator[tuple[str, str]]:
     first = lab.parameters_of("")
     variants = [first | {name: value} for name, values in lab.parameters.items() for value in values]
     public = {name for parameters in (first, *variants) for name in lab.files("skeleton", parameters)}
-    for inside in dict.fromkeys(
-        ["", *(f"{value}/" for values in lab.parameters.values() for value in values if value)]
-    ):
-        if (folder := lab.folder / "reference" / inside).is_dir():
-            yield from (
-                (inside + name, abridged(text, name)) for name, text in read_files(folder).items() if name in public
-            )
+    reference = lab.folder / "reference"
+    values = [str(value) for values in lab.parameters.values() for value in values if value]
+    for folder in filter(Path.is_dir, [reference, *(reference / value for value in values)]):
+        for name, text in read_files(folder).items():
+            if name in public:
+                yield (folder / name).relative_to(reference).as_posix(), abridged(text, name)
 
 
 def _earlier_solutions(labs: Sequence[Lab]) -> dict[str, set[str]]:

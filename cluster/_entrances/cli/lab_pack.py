@@ -23,7 +23,11 @@ from cluster._entrances.cli.lab_options import require_rubric, rubric_option, te
 def pack_command(names: Sequence[str], rubric: str | None, out: Path) -> None:
     """Make the package for students: Capstan with these labs, by default all, and without their solutions."""
     if not out.is_dir():
-        raise UsageError("there is no such folder", place=str(out), remedy="name a folder; the file's name is fixed")
+        raise UsageError(
+            "there is no such folder",
+            place=str(out),
+            remedy="make it first, or name another; the file's own name is fixed",
+        )
     labs = [teachers_lab(name) for name in names or map(str, shipped_folders())]
     for lab in labs:
         require_rubric(lab, rubric)

@@ -81,6 +81,8 @@ def _replay_scenario(solution: Solution, folder: Path, options: Sequence[str], w
     except SolutionError as error:
         click.echo(str(error))
         return 2
+    if played.hidden and "--lab" not in options:  # the student's own copy of the lab lacks this trial
+        options = ["--lab", solution.lab.address, *options]
     if failure:
         click.echo(explain.five_lines(failure, str(folder), options))
     else:

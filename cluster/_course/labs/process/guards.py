@@ -259,7 +259,7 @@ class Guards(io.TextIOBase):
         if path.startswith((PREFIX, GIVEN, "<")) and not os.path.lexists(path):
             return None  # Python looks for the line of a syntax error, in a file that exists only by its name
         if _is_foreign_code(path, frame):
-            return _FOREIGN
+            return _FOREIGN if self.watch is None or _is_importing(frame) else READ
         self._refuse(READ)
         return None if _is_importing(frame) or os.path.realpath(path).startswith(_INSTALLED) else READ
 

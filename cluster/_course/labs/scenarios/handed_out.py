@@ -45,7 +45,8 @@ def entry_points(files: Files, trials: ScenarioTrials, among: Iterable[Trial]) -
         added = cluster.get("add") if isinstance(cluster, dict) else None
         for kind, hosts in added.items() if isinstance(added, dict) else ():
             file, _, function = str(hosts.get("run") if isinstance(hosts, dict) else hosts).partition(":")
-            found += [] if kind in trials.given else [(PurePosixPath(file).name, function or "run")]
+            if kind not in trials.given:
+                found.append((PurePosixPath(file).name, function or "run"))
     return list(dict.fromkeys(found))
 
 

@@ -64,8 +64,8 @@ def files_of_new_lab(paths: Sequence[Path], given: Sequence[str]) -> dict[str, s
         scenarios[path.name] = scenario
     require_small([len(text.encode()) for text in reference.values()], str(paths[0]))
     kinds = list(dict.fromkeys(kind for each in scenarios.values() for kind in each.shape.add))
-    for kind in [kind for kind in given if kind not in kinds]:
-        raise UsageError(f"there are no hosts {kind!r}", place="--given", remedy=f"some of {', '.join(kinds)}")
+    if unknown := set(given).difference(kinds):
+        raise UsageError(f"there are no hosts {min(unknown)!r}", place="--given", remedy=f"some of {', '.join(kinds)}")
     title = " ".join(next(iter(scenarios.values())).title.split())
     definition = _definition(title, scenarios, given)
     fields.read_trials(parse_mapping(definition, "lab.yaml"), "--scenario")

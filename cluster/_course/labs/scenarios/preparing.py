@@ -129,11 +129,13 @@ def misses_students_records(lab: Lab, rule: str) -> bool:
 def _require_points(trial: Trial, names: list[str], place: str) -> None:
     if not names:
         raise UsageError(f"{trial.file} has no `checks`", place=place, remedy="state them, such as [linearizable]")
-    for name in [name for name in trial.points if name not in names]:
-        raise UsageError(f"{trial.file} has no check {name!r}", place=place, remedy=f"it has {', '.join(names)}")
-    for name in [name for name in names if name not in trial.points]:
+    if unknown := trial.points.keys() - names:
+        raise UsageError(
+            f"{trial.file} has no check {min(unknown)!r}", place=place, remedy=f"it has {', '.join(names)}"
+        )
+    if unpaid := set(names) - trial.points.keys():
         remedy = "give it some under `points`, or take it out of the scenario"
-        raise UsageError(f"the check {name} of {trial.file} has no points", place=place, remedy=remedy)
+        raise UsageError(f"the check {min(unpaid)} of {trial.file} has no points", place=place, remedy=remedy)
 
 
 def validate(lab: Lab) -> None:
@@ -144,8 +146,10 @@ def validate(lab: Lab) -> None:
         for problem, remedy in (*scenario_problems(each.scenario, each.files), *_trial_problems(each)):
             raise UsageError(problem, place=each.scenario.place, remedy=remedy)
     kinds = list(dict.fromkeys(kind for each in all_prepared for kind in each.scenario.shape.add))
-    for kind in [kind for kind in trials.given if kind not in kinds] if lab.has_reference else ():
-        raise UsageError(f"no trial has hosts {kind!r}", place=f"{place}: given", remedy=f"some of {', '.join(kinds)}")
+    unknown = set(trials.given).difference(kinds)
+    if unknown and lab.has_reference:  # a package lacks the kinds of the hidden trials
+        remedy = f"some of {', '.join(kinds)}"
+        raise UsageError(f"no trial has hosts {min(unknown)!r}", place=f"{place}: given", remedy=remedy)
     public = [rule for each in all_prepared if not each.trial.hidden for rule in each.grounded]
     if lab.requires not in public:
         problem = "`requires` must name a check of a public trial that earns points by itself"
@@ -180,8 +184,9 @@ def scenario_problems(scenario: Scenario, files: Mapping[str, str]) -> Iterator[
         )
     if scenario.nemesis is not None and scenario.nemesis.fields.get("addChecks"):
         yield "checks that a nemesis adds would have no points", "state them under `checks`, and leave out `addChecks`"
-    for file in [file for file in program_words(scenario) if file.removeprefix("./") not in files]:
-        yield f"{file} does not lie beside it", "a lab has all its files in one folder"
+    for file in program_words(scenario):
+        if file.removeprefix("./") not in files:
+            yield f"{file} does not lie beside it", "a lab has all its files in one folder"
 
 
 def _trial_problems(each: Prepared) -> Iterator[tuple[str, str]]:
@@ -214,8 +219,10 @@ def _require_marks(lab: Lab) -> None:
         place = str(lab.folder / "reference" / students_files(lab)[0])
         raise UsageError("nothing is marked, so students would get the solution", place=place, remedy=remedy)
     known = entry_points(files, trials, trials.public())
-    for file, function in [each for each in entry_points(files, trials, trials.trials.values()) if each not in known]:
+    if unknown := set(entry_points(files, trials, trials.trials.values())).difference(known):
+        file, function = min(unknown)
         remedy = "name its kind under `given` in lab.yaml, or use it in a public trial too"
         raise UsageError(f"only a hidden trial asks students for {function}", place=file, remedy=remedy)
-    for trial in [trial for trial in trials.trials.values() if trial.hidden and trial.file in skeleton]:
-        raise UsageError("a public scenario names it, so students would get it", place=trial.file)
+    for trial in trials.trials.values():
+        if trial.hidden and trial.file in skeleton:
+            raise UsageError("a public scenario names it, so students would get it", place=trial.file)

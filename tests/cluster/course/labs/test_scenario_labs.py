@@ -140,6 +140,14 @@ def test_no_student_gets_a_word_of_a_hidden_trial_or_of_the_reference(lab):
     assert "lacks its hidden trials" in lab("grade ada --lab course/mine --key key", 2)
 
 
+def test_a_hidden_trial_whose_faults_hit_nothing_says_so_and_the_teacher_learns_why(lab):
+    change("mine/reference/zebra.yaml", "restart: server-0}", "loss: 100%, kinds: zebra-news, for: 1s}")
+    hand_in(lab, "ada")
+    student, _, teacher = lab("grade ada --lab mine --key key", 1).partition("Solutions run")
+    assert "0/10  unknown, since no seed has put it to the test; your teacher sees why" in student
+    assert (SECRET in student, "For the teacher: hidden-1 (zebra): " in teacher) == (False, True)
+
+
 def test_parameters_reach_scenarios_and_constants_and_figures_answer_questions(lab):
     change("mine/lab.yaml", "trials:", "parameters: {limit: [0.5]}\nquestions: {calm/own.n: How many?}\ntrials:")
     change("mine/reference/calm.yaml", "atMost: 1.5", "atMost: $limit")
@@ -238,7 +246,7 @@ BAD = {
     "reads": ('print(open("{here}/key").read())', "server.py:11: reads a file"),
     "peeks": ('import linecache; print(linecache.getline("{here}/key", 1))', "server.py:11: reads a file"),
     "lists": ('import os; os.listdir("{here}")', "server.py:11: reads a file"),
-    "copies": ('open("{here}/mine/reference/server.py")', "server.py:11: loads a reference"),
+    "copies": ('open("{here}/mine/reference/server.py")', "server.py:11: reads a file"),
     "guesses": ("import random; random.random()", "chance from `random.random` does not repeat: use host.random"),
     "reaches": ("host._host.bus", "server.py:11: `_host` reaches into the simulator"),
     "shares": ("asyncio.shared = values", "server.py:11: `asyncio.shared` would be shared between hosts"),
