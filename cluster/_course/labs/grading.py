@@ -305,8 +305,10 @@ def score_questions(lab: Lab, run: Sequence[Simulation], answers: Mapping[str, A
         given, found, right = answers.get(name), figures.get(name), False
         if given is None:
             reason = "no prediction in answers.yaml"
-        elif found is None or not sound:
+        elif not sound:
             reason = "unknown until the run of your own seed passes"
+        elif found is None:
+            reason = "unknown, since the run of your own seed has not measured it"
         else:
             right, reason = answer_sheets.judge(given, found, lab.questions[name])
         unknown = given is not None and (found is None or not sound)

@@ -125,12 +125,12 @@ def _reference(lab: Lab, process: SolutionProcess, seeds: int, jobs: int = 1) ->
 
 def _points_of_reference(lab: Lab, tally: grading.Tally, seeds: int) -> Iterator[Line]:
     lost = [score for score in tally.scores(hidden=True) if not score.passed]
-    for score in lost:
-        example = f"; student and seed {score.failure.seed}: {score.failure.sentence}" if score.failure else ""
-        yield False, f"reference: {_for_teacher(lab, score.name)} {score.reason}{example}"
     if lab.scenarios and (blind := [s.name for s in lost if preparing.misses_students_records(lab, s.name)]):
         remedy = "name your own kinds under `given` in lab.yaml, or see `self_reported`"
         yield False, f"{_for_teacher(lab, blind[0])} gets no decisions and no states of the student's hosts; {remedy}"
+    for score in lost:
+        example = f"; student and seed {score.failure.seed}: {score.failure.sentence}" if score.failure else ""
+        yield False, f"reference: {_for_teacher(lab, score.name)} {score.reason}{example}"
     if not lost:
         yield True, f"reference: full points on {seeds} seeds"
     for name, held in tally.seldom_judged() if lab.scenarios and not lost else ():
@@ -140,6 +140,9 @@ def _points_of_reference(lab: Lab, tally: grading.Tally, seeds: int) -> Iterator
 
 def _figures(lab: Lab, figures: Mapping[str, list[float | str]], seeds: int) -> Iterator[Line]:
     for name, values in figures.items():
+        if not values:
+            yield False, f"no run has the figure {name}, which `questions` asks for; choose one of the others"
+            continue
         numbers = [value for value in values if not isinstance(value, str)]
         spread = f"{min(numbers):g} to {max(numbers):g}, median {median(numbers):g}" if numbers else ""
         answered = len(values) >= seeds or name not in lab.questions

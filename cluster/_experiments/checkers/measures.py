@@ -40,7 +40,7 @@ _MEANINGS: Mapping[str, Mapping[str, str]] = {
 def measures_of(verdict: Verdict, checks: Sequence[CheckRequest]) -> dict[str, Measure]:
     """Returns what the checks have measured, each as CHECK.FIGURE."""
     found = {}
-    for label, result in zip(_labels(checks), verdict.results, strict=True):
+    for label, result in zip(labels_of(checks), verdict.results, strict=True):
         finding = result.finding
         if not _counts(finding, verdict):
             continue
@@ -61,7 +61,7 @@ def _counts(finding: Finding, verdict: Verdict) -> bool:
     return finding.outcome != "unknown" or verdict.missing not in ("start", "end", "fault")
 
 
-def _labels(checks: Sequence[CheckRequest]) -> list[str]:
+def labels_of(checks: Sequence[CheckRequest]) -> list[str]:
     """Returns a different name for each check."""
     labels = [_label(check, checks) for check in checks]
     seen = Counter[str]()

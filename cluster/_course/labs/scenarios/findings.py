@@ -162,7 +162,8 @@ def _explained(outcome: Outcome, number: int | None, with_files: bool) -> Explan
     steps = walkthrough_of(run, verdict).lines() if verdict.outcome == "violated" else []
     finding = verdict.results[0].finding
     seen = [each for each in finding.because if each != finding.summary][:_MOST_SEEN]
-    if number is None or (steps and finding.check in RULE_CHECKS):  # the steps of a rule end with the same states
+    is_in_steps = bool(steps) and finding.check in RULE_CHECKS  # the steps of a rule end with the same states
+    if number is None or is_in_steps or finding.missing:  # what a check saw without its grounds shows nothing
         seen = []
     time = _time_of(run, verdict)
     files = _files_of(outcome, time) if with_files else {}

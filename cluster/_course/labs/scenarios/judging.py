@@ -126,6 +126,8 @@ def _judged(case: Case, run: Run, whole: Verdict, result: CheckResult) -> Judged
     sentence = finding.summary.removeprefix(f"{finding.variant}: ") if is_own_reason else verdict.reason
     if is_own_reason and finding.check == message_counts.NAME and finding.missing == "data":
         sentence = "none of the messages that it counts was sent"  # the check's own advice is for the teacher
+    if is_own_reason and finding.check == own_programs.CHECK and finding.outcome == "unknown" and finding.variant:
+        sentence = f"the check answered unknown: {sentence}"
     if verdict.outcome == "violated":
         return Judged(BROKEN, sentence)
     if verdict.missing == "fault":

@@ -27,6 +27,8 @@ from cluster._own_hosts import watchdog
 
 _ROOT = Path("/(lab)")
 SOLUTION, _GIVEN = _ROOT / PREFIX, _ROOT / GIVEN
+_OF_GIVEN_CODE = f"{GIVEN}the lab's original "
+"""Errors have this before the name of a given file, since the student's file of that name has other lines."""
 _PUBLIC_NAMES = {
     "cluster._own_hosts.face": ("Cause", "Host", "Message"),
     "cluster._own_hosts.store": ("StoreEntry",),
@@ -57,7 +59,7 @@ class MountedTrial:
         setup, importer = self.setup, partial(_import_library, [*self.setup.imports, "capstan"])
         check = _checker_of(tuple(setup.solution.items()))
         solution = MemoryFolder(setup.solution, PREFIX, check, importer, self._count_message)
-        given = MemoryFolder(setup.given, GIVEN, import_library=importer, input_of=self._input_of)
+        given = MemoryFolder(setup.given, _OF_GIVEN_CODE, import_library=importer, input_of=self._input_of)
         guards.watch = self
         try:
             with mounted({SOLUTION: solution, _GIVEN: given}):

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
+from string import Template
 from typing import Any
 
 from cluster._base.added_hosts import rule_name
@@ -22,6 +23,7 @@ from cluster._course.labs.scenarios.fields import ScenarioTrials, Trial
 from cluster._course.labs.scenarios.handed_out import entry_points, needed_by
 from cluster._course.labs.scenarios.marks import BEGIN, END, marked_parts
 from cluster._experiments.checkers import message_counts
+from cluster._experiments.checkers.measures import labels_of
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import own_programs, reader, writer
 from cluster._experiments.scenario.model import CheckSpec, Scenario
@@ -72,7 +74,11 @@ def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -
     if trial.file not in files:
         raise UsageError(f"there is no {trial.file}", place=str(lab.folder / "reference"))
     folder = lab.folder / ("reference" if lab.has_reference else "skeleton")
-    scenario = _read(files[trial.file], str(folder / trial.file))
+    try:
+        scenario = _read(files[trial.file], str(folder / trial.file))
+    except UsageError as error:
+        _require_parameters(lab, files[trial.file], error)
+        raise
     names = check_names(scenario)
     _require_points(trial, names, str(lab.folder / "lab.yaml"))
     kinds = [kind for kind in scenario.shape.add if kind not in trials.given]
@@ -85,6 +91,16 @@ def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -
 @lru_cache(maxsize=64)
 def _read(text: str, path: str) -> Scenario:
     return reader.read(text, path, Path(path).parent, CHECKS)
+
+
+def _require_parameters(lab: Lab, text: str, error: UsageError) -> None:
+    """A `$` may also be meant for a shell, so a name that is left is mentioned only if the scenario is refused."""
+    known = lab.parameters_of("")
+    unfilled = [name for name in Template(text).get_identifiers() if name not in known]
+    if unfilled:
+        has = f"it has {', '.join(known)}" if known else "add it under `parameters`"
+        problem = f"{error.args[0]}; lab.yaml has no parameter for ${unfilled[0]}"
+        raise UsageError(problem, place=error.place, remedy=has) from None
 
 
 def check_names(scenario: Scenario) -> list[str]:
@@ -154,9 +170,20 @@ def validate(lab: Lab) -> None:
     if lab.requires not in public:
         problem = "`requires` must name a check of a public trial that earns points by itself"
         raise UsageError(problem, place=place, remedy=f"one of {', '.join(public)}")
+    _require_figures(lab, all_prepared, f"{place}: questions")
     require_rubric(lab, lab.rubric)
     if lab.has_reference:
         _require_marks(lab)
+
+
+def _require_figures(lab: Lab, all_prepared: list[Prepared], place: str) -> None:
+    """Only a run shows which figures a check has, so `lab verify` judges the rest of each name."""
+    public = [each for each in all_prepared if not each.trial.hidden]
+    checks = [f"{each.trial.name}/{label}." for each in public for label in labels_of(each.scenario.checks)]
+    for name in lab.questions:
+        if not name.startswith(tuple(checks)):
+            remedy = f"a figure's name begins with one of {' '.join(checks)} and `lab verify` lists them"
+            raise UsageError(f"no public trial has the figure {name!r}", place=place, remedy=remedy)
 
 
 def require_rubric(lab: Lab, rubric: str) -> None:

@@ -148,6 +148,26 @@ def test_a_hidden_trial_whose_faults_hit_nothing_says_so_and_the_teacher_learns_
     assert (SECRET in student, "For the teacher: hidden-1 (zebra): " in teacher) == (False, True)
 
 
+def test_an_error_in_a_given_host_does_not_name_a_line_of_the_students_file(lab):
+    change(
+        "mine/reference/server.py", '"served", message.sender)', '"served", message.sender, n=len(message.body or ""))'
+    )
+    hand_in(lab, "ada", ('"auditor-0", "served")', '"auditor-0", "served", 7)'))
+    assert "auditor-0 ended by itself: the lab's original server.py:13: TypeError" in lab("check ada --search 0", 2)
+
+
+def test_a_check_without_its_grounds_gives_only_that_reason(lab):
+    hand_in(lab, "ada", doing('while True: (await host.receive()).reply({"type": "fail", "error": "no"})'))
+    text = lab("check ada --search 0", 1)
+    assert "your hosts answered no " in text
+    assert "seen:" not in text
+
+
+def test_verify_refuses_a_question_about_a_figure_that_no_run_has(lab):
+    change("mine/lab.yaml", "trials:", "questions: {calm/own.m: How many?}\ntrials:")
+    assert "FAIL no run has the figure calm/own.m" in lab("verify mine --seeds 1 --no-mutants", 1)
+
+
 def test_parameters_reach_scenarios_and_constants_and_figures_answer_questions(lab):
     change("mine/lab.yaml", "trials:", "parameters: {limit: [0.5]}\nquestions: {calm/own.n: How many?}\ntrials:")
     change("mine/reference/calm.yaml", "atMost: 1.5", "atMost: $limit")
@@ -283,6 +303,13 @@ def test_each_bad_hand_in_gets_its_reason_and_the_others_their_points(lab, tmp_p
         ("lab.yaml", "messages: 10}", "messages: 10}\n  search: 5", "a search needs to know which faults"),
         ("lab.yaml", "public: 3", "checks: {}", "a lab of scenarios has no `checks`"),
         ("lab.yaml", "hidden: true", "hiden: true", "trial 3: unknown field 'hiden'"),
+        (
+            "lab.yaml",
+            "public: 3",
+            "questions: {calm/mesages.count: N}",
+            "begins with one of calm/linearizable. calm/own.",
+        ),
+        ("reference/calm.yaml", "atMost: 1.5", "atMost: $most", "lab.yaml has no parameter for $most"),
         ("lab.yaml", "format: 2", "format: 3", "has format 3"),
         ("reference/server.py", "    # END SOLUTION\n", "", "server.py:7: this mark has no end"),
         ("reference/server.py", "    # BEGIN SOLUTION\n    import", "    import", "this mark is out of turn"),
