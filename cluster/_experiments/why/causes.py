@@ -31,6 +31,7 @@ from cluster._world.starvation import STARVED
 
 _TAINTS_OF_LOSS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _EVICTIONS = ("pod-evicted-for-pressure", "pod-over-storage-limit")
+_VOTES = "vote:store"
 MAX_ALIKE = 3
 """A chain follows at most this many pods or hosts that are in the same situation."""
 
@@ -213,9 +214,32 @@ class Causes:
         links = [link for trigger in triggers if trigger not in surplus for link in self._of(noted, trigger, span)]
         if noted.decision.rule == SHORT and noted.decision.facts["queued"]:
             links += self._missing_replicas(noted)
+        if noted.decision.rule == "taint-tolerated" and span is not None:
+            links += self._restarted_toleration(noted, span.until)
         if noted.decision.rule == "container-exited" and all(link.starts_pod for link in links):
             links = self._forgotten_eviction(noted.decision.subject, noted.time) or links
         return links or self._busy_machine(noted, span) or self._without_trigger(noted)
+
+    def _restarted_toleration(self, wait: Noted, at: float) -> list[Link]:
+        """Returns the change of leader without which the pod would have been evicted by then.
+
+        A leader keeps the time of a toleration in its memory, so its successor counts from zero."""
+        changes, decisions, facts = self.indexes.changes, self.indexes.decisions, wait.decision.facts
+        takeover = decisions.last("leader:controller-manager", wait.time, *TAKEOVERS)
+        node = changes.named(f"Node/{facts['node']}", wait.time)
+        if takeover is None or node is None:
+            return []
+        if facts["taint"] in _TAINTS_OF_LOSS:  # a new leader takes such a taint off, and sets it again
+            began = node.last(wait.time, "ready")
+        else:
+            began = changes.tainting(node.subject, node.latest(wait.time).change.revision, facts["taint"])
+        waits = (each for each in decisions.waits[wait.decision.subject] if each.decision.rule == wait.decision.rule)
+        first = next((each for each in waits if began is not None and began.time <= each.time < takeover.time), None)
+        if first is None or at < first.time + facts["seconds"]:
+            return []
+        text = f"began to count the {facts['seconds']:g} s anew, of which {wait.time - first.time:.0f} s had passed"
+        step = Step(wait.time, wait.host, text, "toleration-restarted", wait.decision.subject)
+        return [derived(step, [self.decided(takeover)])]
 
     def _busy_machine(self, noted: Noted, span: Span | None) -> list[Link]:
         starved = self.indexes.busy_machine.behind(noted, span.until if span else noted.time)
@@ -259,8 +283,8 @@ class Causes:
             case Silence():
                 # A Lease's holder gives up before it is replaced. Raft's leader may step down as a mere side effect.
                 by = noted.time if trigger.through_store else noted.time - trigger.seconds
-                ended = self._former_leader(noted, trigger, by)
-                found = ended or self.obstructed(self._silent(noted, trigger, span))
+                found = self._former_leader(noted, trigger, by) or self._ignored_campaign(noted, trigger, span)
+                found = found or self.obstructed(self._silent(noted, trigger, span))
                 return found or self._former_leader(noted, trigger, noted.time)
             case Earlier():
                 earlier = indexes.decisions.earlier(noted, trigger)
@@ -286,6 +310,19 @@ class Causes:
             if earlier.host == silence.peer and earlier.decision.rule in TAKEOVERS:
                 return self.end_of_leadership(earlier, at)
         return []
+
+    def _ignored_campaign(self, noted: Noted, silence: Silence, span: Span | None) -> list[Link]:
+        """A member that has a leader leaves a candidate without an answer, although nothing is in their way."""
+        if noted.decision.rule != "raft-no-majority":
+            return []
+        at = span.until if span else noted.time
+        answers = (each for each in self.indexes.decisions.back_from(_VOTES, at) if each.host == silence.peer)
+        answer = next((each for each in answers if each.decision.facts.get("candidate") == noted.host), None)
+        if answer is None or answer.decision.facts.get("objection") != "leader":
+            return []
+        if self.indexes.obstacles.behind(noted.host, silence, Span(max(answer.time, at - silence.seconds), at)):
+            return []
+        return [Link(answer, self.decided(answer).step)]
 
     def _silent(self, noted: Noted, silence: Silence, span: Span | None) -> list[Obstacle]:
         """A wait may outlast its obstacle, and then what began it is still its cause."""

@@ -37,6 +37,7 @@ class Part:
 
     `links` are what the record has about it, and `root` is the field that would explain it. A fault behind the links
     explains it better, unless the root `is_certain`. With `yields_to_request`, so does a deletion of the user's.
+    A root that `is_beside_fault` is named together with that fault, since the difference needs both.
 
     A part that `is_under_way` needs only time. One that `is_belief` is something that the API does not show yet. One
     that `is_remark` is as the manifest wants it, and is mentioned since it may be what the user asks about."""
@@ -47,6 +48,7 @@ class Part:
     root: Link | None = None
     count: int = 1
     is_certain: bool = False
+    is_beside_fault: bool = False
     yields_to_request: bool = False
     is_under_way: bool = False
     is_belief: bool = False

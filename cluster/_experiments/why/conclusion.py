@@ -109,6 +109,8 @@ def _obstacle(part: Part, graph: Graph, machines: Mapping[str, str]) -> Cause:
         return Cause(own)
     links = _behind(graph, part.links)
     if outer := _outer_cause(links, graph, machines):
+        if part.is_beside_fault and outer.is_fault and not outer.words:
+            return Cause((*own, *outer.roots))
         return outer if outer.roots else outer._replace(roots=own)
     request = _act(links)
     if own and not (request and part.yields_to_request):

@@ -33,6 +33,7 @@ from cluster._experiments.why.subjects import Subjects
 from cluster._world.decisions.own_words import PREFIX
 
 NO_REASONS = "No reasons were recorded. The record ends before the cluster had started, or is of an earlier release."
+_LEADERS_LEASE = "Lease/kube-system/kube-"
 _OPERATION = re.compile(r"(?:op|operation)s?/(.*)", re.DOTALL)
 
 
@@ -90,6 +91,12 @@ class Explainer:
         when = self._evidence.now if at is None else at
         return [subject for subject in self.subjects() if _is_waiting(self._state(subject, when))]
 
+    def blocked_hosts(self, at: float | None = None) -> list[str]:
+        """Returns the hosts that run but cannot do their work, at that time or else at the end of the record."""
+        when = self._evidence.now if at is None else at
+        hosts = self._evidence.machines if self._has_reasons else ()
+        return [host for host in hosts if host_state(self._causes, host, when).waits]
+
     def reactions(self) -> list[Reaction]:
         return sorted([*self._replaced_pods(), *self._marked_nodes(), *self._new_leaders()], key=attrgetter("time"))
 
@@ -112,12 +119,14 @@ class Explainer:
 
     def _find(self, text: str) -> str:
         try:
-            return self._subjects.find(text)
+            found = self._subjects.find(text)
         except UsageError:
             if asked := self._indexes.own.questions_about(text):
                 remedy = printable(f"name the host that has decided too, as in {', '.join(asked[:3])}")
                 raise UsageError(f"each host has its own decisions about {text!r}", remedy=remedy) from None
             raise
+        role = f"leader:{found.removeprefix(_LEADERS_LEASE)}"
+        return role if role in self._roles else found
 
     def _own_state(self, question: str, at: float) -> State:
         noted = self._indexes.own.last(question, at)

@@ -29,7 +29,8 @@ def role_state(causes: Causes, role: str, at: float) -> State:
             State(leaderless, waits=waits) if waits else State(f"The record has no election of a leading {component}")
         )
     if ended := causes.end_of_leadership(takeover, at):
-        return State(leaderless, waits=[*ended, *_candidates(causes, component, at)])
+        standbys = _standbys(causes, takeover, ended, at)
+        return State(leaderless, waits=[*ended, *_candidates(causes, component, at), *standbys])
     leads = f"{takeover.host} leads the store" if role == STORE else f"{takeover.host} is the leading {component}"
     if at > takeover.time and (waits := causes.blocked(takeover.host, at)):
         is_new = at < takeover.time + BRIEF
@@ -54,6 +55,23 @@ def _without_successor(causes: Causes, takeover: Noted, at: float) -> list[Link]
 
 def _candidates(causes: Causes, component: str, at: float) -> list[Link]:
     return [link for host in causes.indexes.processes.of_component(component) for link in causes.blocked(host, at)]
+
+
+def _standbys(causes: Causes, takeover: Noted, ended: list[Link], at: float) -> list[Link]:
+    """Returns the wait of each candidate that works, and may take the former leader's Lease only when it runs out."""
+    role, links = takeover.decision.subject, []
+    if takeover.decision.rule != "lease-acquired" or any(link.step.rule == "lease-released" for link in ended):
+        return []
+    waits = [each for each in causes.indexes.decisions.back_from(role, at) if each.decision.rule == "lease-awaited"]
+    for host in causes.indexes.processes.of_component(role.removeprefix("leader:")):
+        if causes.blocked(host, at):
+            continue
+        text = f"waits for the Lease of {takeover.host} to run out"
+        wait = next((each for each in waits if each.host == host and each.time >= ended[0].step.time), None)
+        if wait is not None and (left := wait.time + wait.decision.facts["seconds"] - at) > 0:
+            text += f", which it does in {left:.1f} s"
+        links.append(derived(Step(at, host, text, "awaits-lease", role, waits=True), ended))
+    return links
 
 
 def _foreign_leader(causes: Causes, component: str, at: float, last_known: str) -> State | None:

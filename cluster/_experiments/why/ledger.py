@@ -35,6 +35,8 @@ class _Account:
     vacancies: deque[Vacancy] = field(default_factory=deque)
     places: dict[str, Write] = field(default_factory=dict)
     """The last loss of each pod of a StatefulSet, and on each node of a DaemonSet."""
+    relabelled: Write | None = None
+    """The last change of a pod's labels. If it has made the owner release that pod, no write records that."""
 
     def scale(self, write: Write, wanted: int) -> None:
         self.wanted = wanted
@@ -105,6 +107,8 @@ class Ledger:
             if before is not None:
                 self._lose(before, write)
             self._gain(after, write)
+        elif write.touches(("labels",)):
+            after.relabelled = write
 
     def _account(self, owner: str) -> _Account:
         if owner not in self._accounts:
@@ -128,6 +132,18 @@ class Ledger:
         if "created" not in write.change.aspects:
             return
         room = account.places.pop(self._place_of(write) or write.change.subject, None) or account.fill()
+        room = room or self._release(account)
         if room is not None:
             self.room_for[write] = room
             self._replaced_at[room] = write.time
+
+    def _release(self, account: _Account) -> Write | None:
+        """An owner that makes more pods than it wants has released the one whose labels were changed."""
+        write = account.relabelled
+        if write is None or write.change.uid in self._lost or account.active <= (account.wanted or math.inf):
+            return None
+        account.relabelled = None
+        account.active -= 1
+        self._counted_in[write.change.uid] = self._account("")
+        self._account("").active += 1
+        return write

@@ -45,6 +45,7 @@ def suggestions(evidence: Evidence, at: float | None = None) -> list[Suggestion]
     questions += [question for question in own if (question.at or 0.0) <= until][-REACTIONS:]
     questions += _reactions(explainer, until)
     waiting = sorted(explainer.waiting(at), key=lambda subject: not subject.startswith(("leader:", "Node/", "Pod/")))
+    waiting += explainer.blocked_hosts(at)
     questions += (Question(subject, at) for subject in waiting[: max(0, REACTIONS + WAITS - len(questions))])
     found, named = [], set[str]()
     for question in questions:

@@ -11,7 +11,7 @@ from cluster._experiments.why.causes import MAX_ALIKE
 from cluster._experiments.why.chain import Part, derived
 from cluster._experiments.why.change_index import ObjectHistory
 from cluster._experiments.why.differences.inquiry import Comparison, Inquiry
-from cluster._experiments.why.differences.manifest import Place, container_of, place_of, root_at
+from cluster._experiments.why.differences.manifest import Place, container_of, place_of, root_at, root_at_volumes
 from cluster._experiments.why.differences.waits import named_or_stand_in, recorded_waits
 from cluster._experiments.why.object_states import object_state
 from cluster._experiments.why.objects import Object, subject
@@ -156,5 +156,5 @@ def _of_users(inquiry: Inquiry, claim: Object) -> list[Part]:
     if not pod or meta.deleting(pod):
         return inquiry.parts_of([pod]) if pod else []
     place = place_of(inquiry, pod)
-    root = root_at(inquiry, place, "spec.volumes", f"{meta.name_of(pod)} still uses it", subject(claim))
+    root = root_at_volumes(inquiry, place, f"{meta.name_of(pod)} still uses it", subject(claim))
     return [Part("to be gone", "a pod that uses it", (), root, is_certain=True)]

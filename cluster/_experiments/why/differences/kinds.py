@@ -10,7 +10,7 @@ from cluster._experiments.why.change_index import kind_of
 from cluster._experiments.why.differences import autoscalers, disruptions, generic, jobs, services, volumes
 from cluster._experiments.why.differences.bindings import compare_binding
 from cluster._experiments.why.differences.inquiry import Comparison, Inquiry
-from cluster._experiments.why.differences.revisions import compare_pod_of_revision
+from cluster._experiments.why.differences.revisions import compare_job_of_revision, compare_pod_of_revision
 from cluster._experiments.why.differences.workloads import compare_daemonset, compare_replicas
 from cluster._experiments.why.object_states import latest_change, object_state
 from cluster._experiments.why.objects import Object
@@ -25,7 +25,7 @@ _COMPARISONS: Mapping[tuple[str, str], Callable[[Inquiry, Object], Comparison]] 
     ("", "ReplicationController"): compare_replicas,
     **{("apps", kind): compare_replicas for kind in ("Deployment", "ReplicaSet", "StatefulSet")},
     ("apps", "DaemonSet"): compare_daemonset,
-    ("batch", "Job"): jobs.compare_job,
+    ("batch", "Job"): compare_job_of_revision,
     ("batch", "CronJob"): jobs.compare_cronjob,
     ("networking.k8s.io", "Ingress"): services.compare_ingress,
     ("autoscaling", "HorizontalPodAutoscaler"): autoscalers.compare_autoscaler,

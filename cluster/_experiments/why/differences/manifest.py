@@ -9,9 +9,11 @@ from typing import Any, Literal, NamedTuple
 
 from cluster._experiments.why.answer import YOU, Root, Step
 from cluster._experiments.why.chain import Link, Part, derived
+from cluster._experiments.why.change_index import Write
 from cluster._experiments.why.differences.inquiry import Inquiry
 from cluster._experiments.why.objects import Object, subject
 from cluster._experiments.why.words import title
+from cluster._kubernetes.api import meta
 
 _TEMPLATES = {
     **dict.fromkeys(("Deployment", "ReplicaSet", "ReplicationController"), "spec.template."),
@@ -76,15 +78,47 @@ def root_at(
     other: str = "",
     kind: Literal["manifest", "program", "request"] = "manifest",
 ) -> Link:
-    """Returns the link of a root, at the time when its object was last written."""
+    """Returns the link of a root, at the time when its author last wrote the object."""
     owner, path = subject(place.owner), (place.prefix + field).rstrip(".")
-    history = inquiry.causes.indexes.changes.named(owner, inquiry.at)
-    write = history and history.last(inquiry.at, "created", "spec", "taints")
+    write = _authors_write(inquiry, owner)
     words = f"wrote {path} of {title(owner)}" if path else f"wrote {title(owner)}"
     if "spec" in place.owner and value_at(place.owner, path) is None:
         words = f"wrote {title(owner)} without {path}"
-    step = Step(write.time if write else inquiry.at, YOU, words, "manifest", owner, {"field": path})
+    step = Step(inquiry.at, YOU, words, "manifest", owner, {"field": path})
+    if write is not None:
+        step = replace(step, time=write.time, host=YOU if _is_of_user(write) else write.change.writer)
+    if write is not None and path == "metadata.finalizers" and not _had_finalizers(inquiry, place.owner, write):
+        step = replace(
+            step, host=write.apiserver, text=f"got {path} of {title(owner)} later, from an unrecorded client"
+        )
     return replace(derived(step, origin="request"), root=Root(kind, text, subject=owner, field=path, other=other))
+
+
+def _authors_write(inquiry: Inquiry, owner: str) -> Write | None:
+    """Returns the user's last write, or else anyone's. An autoscaler that scales a workload is not its author."""
+    history = inquiry.causes.indexes.changes.named(owner, inquiry.at)
+    writes = [write for write in (history.writes if history else ()) if write.time <= inquiry.at]
+    writes = [write for write in writes if write.touches(("created", "spec", "taints"))]
+    return next(filter(_is_of_user, reversed(writes)), writes[-1] if writes else None)
+
+
+def _is_of_user(write: Write) -> bool:
+    return write.change.by in ("user", "unknown")
+
+
+def _had_finalizers(inquiry: Inquiry, obj: Object, write: Write) -> bool:
+    """Returns whether the object had its finalizers right after that write. Adding one is not recorded."""
+    objects = inquiry.objects_at(write.time)
+    then = objects and objects.named(subject(obj))
+    return bool(then) and set(meta.finalizers_of(obj)) <= set(meta.finalizers_of(then or {}))
+
+
+def root_at_volumes(inquiry: Inquiry, place: Place, text: str, other: str = "") -> Link:
+    """The pods of a StatefulSet may have all their volumes from its templates of claims."""
+    has_own = value_at(place.owner, f"{place.prefix}spec.volumes")
+    if not has_own and value_at(place.owner, "spec.volumeClaimTemplates"):
+        return root_at(inquiry, Place(place.owner), "spec.volumeClaimTemplates", text, other)
+    return root_at(inquiry, place, "spec.volumes", text, other)
 
 
 def missing(inquiry: Inquiry, place: Place, field: str, wanted: str, has: str, links: Sequence[Link] = ()) -> Part:

@@ -10,11 +10,18 @@ from cluster._experiments.why.answer import Root
 from cluster._experiments.why.chain import Link, Part
 from cluster._experiments.why.differences.containers import volume_field
 from cluster._experiments.why.differences.inquiry import Inquiry
-from cluster._experiments.why.differences.manifest import Place, in_namespace, missing, place_of, root_at
+from cluster._experiments.why.differences.manifest import (
+    Place,
+    in_namespace,
+    missing,
+    place_of,
+    root_at,
+    root_at_volumes,
+)
 from cluster._experiments.why.objects import Object, subject
 from cluster._experiments.why.words import listed, title
 from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.api.core.volume_views import claims_of, is_bound
+from cluster._kubernetes.api.core.volume_views import claims_of, is_bound, reachable_from
 from cluster._kubernetes.scheduler import filters
 from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.pod_filters import PodFilters
@@ -36,6 +43,8 @@ class Case:
     nodes: Sequence[NodeInfo]
     reason: str
     refused: Refused
+    no_node: str
+    """These words say that no node fits, or none of those that are neither cordoned nor tainted."""
 
     def root(self, field: str, text: str, other: str = "") -> Link:
         return root_at(self.inquiry, self.place, field, text, other)
@@ -84,26 +93,39 @@ def _snapshot(inquiry: Inquiry) -> Snapshot:
 
 
 def _of_filters(inquiry: Inquiry, pod: Object, place: Place, links: Sequence[Link]) -> list[Part]:
-    """Nodes that would do if they were open come first. Otherwise each filter is a part, that of most nodes first."""
+    """Each filter is a part. Nodes that would do if they were open come first, and then the largest group.
+
+    A filter that refuses an open node is a root even if a fault has closed another node, since mending either helps."""
     snapshot, info = _snapshot(inquiry), PodInfo.of(pod)
     check = PodFilters(info, snapshot)
     nodes = [snapshot.nodes[name] for name in info.only_nodes or snapshot.names if name in snapshot.nodes]
     by_filter = {} if check.blocked else _refusing_filters(nodes, check)
-    plugins = [name for name in _CLOSING if name in by_filter]
-    plugins = plugins or sorted(by_filter, key=lambda name: -len(by_filter[name]))
+    closed = {node.name for node in nodes if _is_closed(info, node)}
+    no_node = "no node" if by_filter.keys().isdisjoint(_CLOSING) else "no schedulable node"
+    plugins = sorted(by_filter, key=lambda name: (name not in _CLOSING, -len(by_filter[name])))
     parts = []
     for plugin in filter(_ROOTS.__contains__, plugins):
-        first, reason = by_filter[plugin][0]
-        refused = Refused(info, first, snapshot, check)
-        case = Case(inquiry, pod, place, [node for node, _ in by_filter[plugin]], reason, refused)
-        parts.append(Part(_WANTS, _HAS, links, _ROOTS[plugin](case)))
+        group = sorted(by_filter[plugin], key=lambda refusal: refusal[0].name in closed)
+        first, reason = group[0]
+        is_open = first.name not in closed
+        if not is_open and plugin not in _CLOSING and plugins[0] in _CLOSING:
+            continue
+        case = Case(
+            inquiry, pod, place, [node for node, _ in group], reason, Refused(info, first, snapshot, check), no_node
+        )
+        parts.append(Part(_WANTS, _HAS, links, _ROOTS[plugin](case), is_beside_fault=is_open))
     return parts or [Part(_WANTS, _HAS, links)]
+
+
+def _is_closed(pod: PodInfo, node: NodeInfo) -> bool:
+    untolerated = views.untolerated_taint(node.hard_taints, views.tolerations(pod.obj))
+    return bool(filters.node_unschedulable(pod, node) or untolerated)
 
 
 def _refusing_filters(nodes: Sequence[NodeInfo], check: PodFilters) -> dict[str, list[tuple[NodeInfo, str]]]:
     """Returns the nodes by the filter that matters for each, with its reason, or nothing if one of them fits.
 
-    A node that the pod does not select counts only if it selects none."""
+    A node that the pod does not select counts only if all that it selects are closed."""
     by_filter: dict[str, list[tuple[NodeInfo, str]]] = {}
     for node in nodes:
         reasons = {plugin: why[0] for plugin, why in check.each(node) if why}
@@ -111,7 +133,7 @@ def _refusing_filters(nodes: Sequence[NodeInfo], check: PodFilters) -> dict[str,
             return {}
         plugin = min(reasons, key=lambda name: (name != "NodeAffinity", name in _CLOSING))
         by_filter.setdefault(plugin, []).append((node, reasons[plugin]))
-    if len(by_filter) > 1:
+    if by_filter.keys() - {"NodeAffinity", *_CLOSING}:
         by_filter.pop("NodeAffinity", None)
     return by_filter
 
@@ -142,7 +164,9 @@ def untolerated(inquiry: Inquiry, place: Place, nodes: Sequence[Object], tolerat
 
 
 def _unselected(case: Case) -> Link:
-    return unselected(case.inquiry, case.place, case.pod, [node.obj or {} for node in case.nodes], "no node has")
+    return unselected(
+        case.inquiry, case.place, case.pod, [node.obj or {} for node in case.nodes], f"{case.no_node} has"
+    )
 
 
 def unselected(inquiry: Inquiry, place: Place, pod: Object, nodes: Sequence[Object], lack: str) -> Link:
@@ -166,7 +190,7 @@ def unselected(inquiry: Inquiry, place: Place, pod: Object, nodes: Sequence[Obje
 def _without_room(case: Case) -> Link:
     remedy = case.refused.remedy("NodeResourcesFit", case.reason)
     if case.reason in filters.TOO_MANY:
-        return case.root("", f"no node has room for {case.place.pod} ({remedy})")
+        return case.root("", f"{case.no_node} has room for {case.place.pod} ({remedy})")
     resource = case.reason.removeprefix("Insufficient ")
     groups = [
         (group, each)
@@ -175,7 +199,7 @@ def _without_room(case: Case) -> Link:
     ]
     group, (number, _) = max(groups, key=lambda pair: _request({"spec": {"containers": [pair[1][1]]}}, resource))
     field = f"spec.{group}[{number}].resources.requests.{resource}"
-    text = f"no node has enough {resource} for {case.place.pod} ({remedy})"
+    text = f"{case.no_node} has enough {resource} for {case.place.pod} ({remedy})"
     users = Counter[str]()
     for other in case.nodes[0].pods.values():
         users[subject(place_of(case.inquiry, other.obj).owner)] += _request(other.obj, resource)
@@ -222,7 +246,7 @@ def _port_held(case: Case, field: str, port: int, pod: Object) -> Link:
 def _by_remedy(plugin: str, field: str, words: str) -> Callable[[Case], Link]:
     def root(case: Case) -> Link:
         remedy = case.refused.remedy(plugin, case.reason) or case.reason
-        return case.root(field, f"{words.format(case.place)} ({remedy})")
+        return case.root(field, f"{words.format(case.place, no_node=case.no_node)} ({remedy})")
 
     return root
 
@@ -234,8 +258,27 @@ def _pod_affinity(case: Case) -> Link:
     elif case.reason in (*filters.POD_ANTI_AFFINITY, *filters.EXISTING_ANTI_AFFINITY):
         field, words = "spec.affinity.podAntiAffinity", "the anti-affinity of {} leaves it no further node"
     else:
-        field, words = "spec.affinity.podAffinity", "no node meets the pod affinity of {}"
+        field, words = "spec.affinity.podAffinity", "{no_node} meets the pod affinity of {}"
     return _by_remedy("InterPodAffinity", field, words)(case)
+
+
+def _without_volume(case: Case) -> Link:
+    """A volume that exists already keeps its pod to the nodes that reach it, whatever the manifest says."""
+    objects, found = case.inquiry.objects, case.refused.check.volumes
+    for volume in filter(None, found.bound if found else ()):
+        if not reachable_from(volume, case.nodes[0].obj or {}):
+            reaching = [meta.name_of(node) for node in objects.list("Node") if reachable_from(volume, node)]
+            claim = (volume["spec"].get("claimRef") or {}).get("name")
+            where = f"can be reached only from {listed(reaching)}" if reaching else "is on no node that the cluster has"
+            text = f"the volume of the claim {claim}, which {case.place} needs, {where}"
+            return root_at(case.inquiry, Place(volume), "spec.nodeAffinity", text, subject(case.place.owner))
+    remedy = case.refused.remedy("VolumeBinding", case.reason) or case.reason
+    return root_at_volumes(case.inquiry, case.place, f"{case.no_node} can have the volumes of {case.place} ({remedy})")
+
+
+def _volume_in_use(case: Case) -> Link:
+    remedy = case.refused.remedy("VolumeRestrictions", case.reason) or case.reason
+    return root_at_volumes(case.inquiry, case.place, f"a volume of {case.place} is for one pod only ({remedy})")
 
 
 _ROOTS: Mapping[str, Callable[[Case], Link]] = {
@@ -246,8 +289,8 @@ _ROOTS: Mapping[str, Callable[[Case], Link]] = {
     "NodePorts": _port_taken,
     "InterPodAffinity": _pod_affinity,
     "PodTopologySpread": _by_remedy(
-        "PodTopologySpread", "spec.topologySpreadConstraints", "no node meets the spread constraint of {}"
+        "PodTopologySpread", "spec.topologySpreadConstraints", "{no_node} meets the spread constraint of {}"
     ),
-    "VolumeBinding": _by_remedy("VolumeBinding", "spec.volumes", "no node can have the volumes of {}"),
-    "VolumeRestrictions": _by_remedy("VolumeRestrictions", "spec.volumes", "a volume of {} is for one pod only"),
+    "VolumeBinding": _without_volume,
+    "VolumeRestrictions": _volume_in_use,
 }

@@ -9,11 +9,19 @@ from cluster._experiments.why.answer import Step
 from cluster._experiments.why.chain import Link, Part, derived, fault_link
 from cluster._experiments.why.differences import containers
 from cluster._experiments.why.differences.inquiry import Comparison, Inquiry
-from cluster._experiments.why.differences.manifest import in_namespace, missing, place_of, root_at
+from cluster._experiments.why.differences.manifest import (
+    Place,
+    in_namespace,
+    missing,
+    place_of,
+    root_at,
+    root_at_volumes,
+)
 from cluster._experiments.why.differences.placement import without_node
 from cluster._experiments.why.ledger import LOSSES
 from cluster._experiments.why.object_states import object_state
 from cluster._experiments.why.objects import Object, subject
+from cluster._experiments.why.obstacles import instant
 from cluster._experiments.why.processes import kubelet_of
 from cluster._experiments.why.words import listed
 from cluster._kubernetes.api import meta, views
@@ -42,6 +50,8 @@ def compare_pod(inquiry: Inquiry, pod: Object) -> Comparison:
         return Comparison(state.text, [_unready(inquiry, pod, links)])
     if belief := _belief(inquiry, pod):
         return Comparison(f"The API shows {name} as ready, but it is {belief.has}", [belief])
+    if eviction := _coming_eviction(inquiry, pod):
+        return eviction
     if containers.is_looping(inquiry, pod) and (
         fault := _fault(inquiry, pod, _last_end(inquiry, pod), is_looping=True)
     ):
@@ -49,6 +59,25 @@ def compare_pod(inquiry: Inquiry, pod: Object) -> Comparison:
             f"{name} is ready now, but keeps restarting", [replace(fault, has="a pod that keeps restarting")]
         )
     return Comparison(state.text, [Part(_WANTS, "a pod that is slow", state.waits)] if state.waits else ())
+
+
+def _coming_eviction(inquiry: Inquiry, pod: Object) -> Comparison | None:
+    """The end of a toleration's wait is not recorded, so the wait counts only while the node has its taint."""
+    waits = inquiry.causes.indexes.decisions.holding(subject(pod), inquiry.at)
+    wait = next((each for each in waits if each.decision.rule == "taint-tolerated"), None)
+    node = inquiry.objects.get("Node", "", views.pod_node(pod))
+    if wait is None or node is None:
+        return None
+    key, seconds = wait.decision.facts["taint"], wait.decision.facts["seconds"]
+    left = wait.time + seconds - inquiry.at
+    if left < 0 or views.eviction_delay(views.taints(node), views.tolerations(pod)) is None:
+        return None
+    place = place_of(inquiry, pod)
+    text = f"{meta.name_of(node)} has the taint {key}:NoExecute, which {place} tolerates only for {seconds:g} s"
+    root = root_at(inquiry, Place(node), "spec.taints", text, subject(place.owner), "request")
+    link = inquiry.causes.waiting(wait, instant(inquiry.at))
+    part = Part("a pod that stays", f"a pod that will be evicted in {left:.0f} s", [link], root)
+    return Comparison(f"{meta.name_of(pod)} is ready, but will be evicted in {left:.0f} s", [part])
 
 
 def parts_of_pods(inquiry: Inquiry, pods: Iterable[Object]) -> list[Part]:
@@ -130,7 +159,7 @@ def _unready(inquiry: Inquiry, pod: Object, links: Sequence[Link]) -> Part:
         claim = in_namespace("PersistentVolumeClaim", pod, use.claim)
         holder = waits["volume-attached-elsewhere"].facts["node"]
         text = f"{place} needs the claim {use.claim}, whose volume only one node can have, and {holder} has it"
-        return Part(_WANTS, has, links, root_at(inquiry, place, "spec.volumes", text, claim))
+        return Part(_WANTS, has, links, root_at_volumes(inquiry, place, text, claim))
     if "pod-awaits-volume" in waits:
         return _without_volume(inquiry, pod, waits["pod-awaits-volume"].facts["message"], links)
     is_looping = containers.is_looping(inquiry, pod)

@@ -1,18 +1,24 @@
-"""Finds the pods of a workload's older templates, whose mistakes its manifest may no longer have."""
+"""Finds the pods and Jobs of a workload's older templates, whose mistakes its manifest may no longer have."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Any
 
 from cluster._experiments.why.chain import Part, derived
 from cluster._experiments.why.differences.inquiry import Comparison, Inquiry
+from cluster._experiments.why.differences.jobs import compare_job
 from cluster._experiments.why.differences.manifest import Place, place_of, value_at
 from cluster._experiments.why.differences.pods import compare_pod
 from cluster._experiments.why.objects import Object, subject
+from cluster._experiments.why.words import title
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.apps.strategy import TEMPLATE_GENERATION
 from cluster._kubernetes.controllers import rollout
+
+_OLDER = "as_in"
+"""This fact of a root's step names the pod or the Job that still has the field's older value."""
 
 
 def older_pods(inquiry: Inquiry, workload: Object, pods: Sequence[Object]) -> list[Object]:
@@ -36,26 +42,49 @@ def _without_label(pods: Sequence[Object], key: str, value: str | None) -> list[
 
 def compare_pod_of_revision(inquiry: Inquiry, pod: Object) -> Comparison:
     comparison, place = compare_pod(inquiry, pod), place_of(inquiry, pod)
+    if place.owner["kind"] == "CronJob" and (job := inquiry.objects.controller_of(pod)):
+        return _of_copy(inquiry, job, comparison)
     if not comparison.parts or not older_pods(inquiry, place.owner, [pod]):
         return comparison
-    return comparison._replace(parts=[_in_older_template(inquiry, pod, place, part) for part in comparison.parts])
+    return _of_copy(inquiry, pod, comparison)
 
 
-def _in_older_template(inquiry: Inquiry, pod: Object, place: Place, part: Part) -> Part:
-    """Rewords a root whose field has been changed in the workload since the pod was created."""
-    link, name = part.root, meta.name_of(pod)
+def compare_job_of_revision(inquiry: Inquiry, job: Object) -> Comparison:
+    return _of_copy(inquiry, job, compare_job(inquiry, job))
+
+
+def _of_copy(inquiry: Inquiry, copy: Object, comparison: Comparison) -> Comparison:
+    """`copy` is the pod or the Job that was made from a template."""
+    place = place_of(inquiry, copy)
+    return comparison._replace(parts=[_in_older_template(inquiry, copy, place, part) for part in comparison.parts])
+
+
+def _in_older_template(inquiry: Inquiry, copy: Object, place: Place, part: Part) -> Part:
+    """Rewords a root whose field has been changed in the workload since the copy was created."""
+    link, name = part.root, title(subject(copy))
     if link is None or link.root is None or link.root.subject != subject(place.owner):
         return part
     field = link.root.field
-    if value_at(place.owner, field) == value_at(pod, field.removeprefix(place.prefix)):
+    if not field.startswith(place.prefix) or _OLDER in link.step.facts:
+        return part
+    if _agrees(value_at(place.owner, field), value_at(copy, field.removeprefix(place.prefix)), field):
         return part
     text = f"{name} still has an older template, in which {link.root.text}"
-    if _waits_for_deletion(place.owner, pod):
+    if copy["kind"] == "Job":
+        text += ", and only a new Job gets the new one"
+    elif _waits_for_deletion(place.owner, copy):
         text += f", and {name} gets the new one only when you delete it"
-    history = inquiry.causes.indexes.changes.named(subject(pod), inquiry.at)
+    history = inquiry.causes.indexes.changes.named(subject(copy), inquiry.at)
     created = history.writes[0].time if history else link.step.time
-    step = replace(link.step, time=created, text=f"wrote {field} of {place} as {name} has it, and changed it later")
+    words = f"wrote {field} of {place} as {name} has it, and changed it later"
+    step = replace(link.step, time=created, text=words, facts={**link.step.facts, _OLDER: subject(copy)})
     return replace(part, root=replace(derived(step, origin="request"), root=replace(link.root, text=text)))
+
+
+def _agrees(of_template: Any, of_copy: Any, field: str) -> bool:
+    if field.endswith("metadata.labels"):  # a controller adds labels of its own
+        return bool((of_template or {}).items() <= (of_copy or {}).items())
+    return bool(of_template == of_copy)
 
 
 def _waits_for_deletion(workload: Object, pod: Object) -> bool:

@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE
-from cluster._experiments.why.chain import Part
+from cluster._experiments.why.chain import Link, Part, derived, fault_link
+from cluster._experiments.why.change_index import Write
+from cluster._experiments.why.decision_index import TAKEOVERS
 from cluster._experiments.why.differences import placement
 from cluster._experiments.why.differences.inquiry import Comparison, Inquiry
 from cluster._experiments.why.differences.manifest import missing, place_of, root_at, template_of
@@ -100,15 +103,36 @@ def _failures(inquiry: Inquiry, workload: Object, pods: Sequence[Object]) -> lis
 def _not_available(inquiry: Inquiry, workload: Object, active: Sequence[Object]) -> list[Part]:
     """The controller waits out minReadySeconds without a decision, unless that holds a rollout back."""
     seconds, changes = workload["spec"].get("minReadySeconds") or 0, inquiry.causes.indexes.changes
-    writes = (changes.last(subject(pod), meta.revision_of(pod), "ready") for pod in (active if seconds else ()))
-    recent = [write for write in writes if write is not None and inquiry.at < write.time + seconds]
-    if not recent:
+    lasts = (changes.last(subject(pod), meta.revision_of(pod), "ready") for pod in (active if seconds else ()))
+    writes = list(filter(None, lasts))
+    status = workload.get("status") or {}
+    unavailable = len(writes) - (status.get("availableReplicas") or status.get("numberAvailable") or 0)
+    recent = [write for write in writes if inquiry.at < write.time + seconds]
+    clocks = _moved_clocks(inquiry, writes) if unavailable > len(recent) else []
+    if not recent and not clocks:
         return []
     place = place_of(inquiry, workload)
     text = f"a pod of {place} is available only when it has been ready for {seconds} s"
-    root = root_at(inquiry, place, "spec.minReadySeconds", text)
-    links = inquiry.causes.written(recent[-1])
-    return [Part("available pods", "pods that are only ready", links, root, len(recent), is_certain=True)]
+    part = Part(
+        "available pods", "pods that are only ready", root=root_at(inquiry, place, "spec.minReadySeconds", text)
+    )
+    if clocks:
+        return [replace(part, links=clocks, count=unavailable, is_beside_fault=True)]
+    return [replace(part, links=inquiry.causes.written(recent[-1]), count=len(recent), is_certain=True)]
+
+
+def _moved_clocks(inquiry: Inquiry, readinesses: Sequence[Write]) -> list[Link]:
+    """A kubelet writes by its clock when a pod has become ready, and the controller compares that with its own."""
+    indexes, at = inquiry.causes.indexes, inquiry.at
+    readings = [(write.change.writer, write.time) for write in readinesses]
+    if leader := indexes.decisions.last("leader:controller-manager", at, *TAKEOVERS):
+        readings.append((leader.host, at))
+    faults = (
+        fault for host, time in readings for fault in indexes.processes.faults_on(host, time, time, "clock moved")
+    )
+    links = [fault_link(fault) for fault in {fault.id: fault for fault in faults}.values()]
+    text = "compares its clock with the time at which the kubelet says that a pod became ready"
+    return [derived(Step(at, "controller-manager", text, "clocks-differ", waits=True), links)] if links else []
 
 
 # ── DaemonSets ───────────────────────────────────────────────────────────────────────────────────────────────

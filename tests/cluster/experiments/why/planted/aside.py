@@ -247,7 +247,8 @@ def only_zone_of_the_backends_is_lost(app: Application) -> Case:
     def symptom():
         return app.is_unschedulable(app.web) and not app.endpoints(app.service)
 
-    return Case(app.service, lambda: app.cluster.poweroff("zone:b"), symptom)
+    selector = Field(app.web, "spec.template.spec.nodeSelector")
+    return Case(app.service, lambda: app.cluster.poweroff("zone:b"), symptom, beside=[selector])
 
 
 @cause(FAULTS, cloud=True)

@@ -73,7 +73,8 @@ class Case:
 
     Each of `right` is a true name of the cause. If the cause is a fault, `plant` returns it, and only it is right.
     `then` is what the user asks of the cluster afterwards, such as more replicas or a drain. That is never the cause,
-    but a drain or a deletion may be named after the cause: `then` returns the drain, and `beside` has the deletion."""
+    but a drain or a deletion may be named after the cause: `then` returns the drain, and `beside` has the deletion.
+    It also has a field without which the fault would have done no harm."""
 
     about: Ref
     plant: Callable[[], Any]

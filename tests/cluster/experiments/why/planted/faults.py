@@ -14,7 +14,7 @@ from tests.cluster.experiments.why.planted.application import (
     selector,
     template,
 )
-from tests.cluster.experiments.why.planted.cause import Case, Request, cause
+from tests.cluster.experiments.why.planted.cause import Case, Named, Request, cause
 
 FAULTS = "the manual's page on faults"
 RESOURCES = "the manual's page on resources that run out"
@@ -90,7 +90,8 @@ def all_nodes_are_cordoned(app: Application) -> Case:
 def drain_parts_a_pod_from_its_disk(app: Application) -> Case:
     app.settle()
     machine = app.a_pod(app.database)["spec"]["nodeName"]
-    return Case(app.database, lambda: app.drain(machine), lambda: app.is_unschedulable(app.database))
+    its_disk = Named(app.database)
+    return Case(app.database, lambda: app.drain(machine), lambda: app.is_unschedulable(app.database), beside=[its_disk])
 
 
 @cause("the scenario api-errors")
