@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cluster._base.program import command_line
 from cluster._course.labs.grading import Grade, Score
+from cluster._course.labs.rubrics import UNSAFE_SHARE
 from cluster._course.labs.search.words import outcome_lines
 from cluster._course.labs.simulation import Failure
 from cluster._course.labs.trials.registry import RULES
@@ -107,6 +108,7 @@ def by_rubric(grade: Grade) -> list[str]:
     if not grade.withheld:
         return []
     why = f"a solution that breaks {', '.join(grade.unsafe[:3])} in an unsafe way has at most {grade.points} points"
+    why += f", which is {UNSAFE_SHARE * 100:.0f} % of {grade.most}" if grade.most != 100 else ""
     return [f"the rubric {grade.rubric} (minus {grade.withheld}): {why}"]
 
 

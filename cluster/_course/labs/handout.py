@@ -172,7 +172,7 @@ def _unsafe_rules(lab: Lab) -> list[str]:
     if lab.scenarios is None:
         return [name for name in lab.checks if name in SAFETY_RULES]
     rules = [rule for trial, rule, points in lab.scenarios.checks() if points.safety and not trial.hidden]
-    return [*rules, "the rules of safety in the hidden trials"] if lab.hidden_points else rules
+    return [*rules, "the rules of safety in the hidden trials"] if lab.scenarios.hidden_safety else rules
 
 
 def _on_safety(lab: Lab) -> list[str]:
@@ -184,6 +184,8 @@ def _on_safety(lab: Lab) -> list[str]:
     most = sum(check.points for check in lab.checks.values()) + QUESTION_POINTS * len(lab.questions)
     most += lab.scenarios.hidden_points if lab.scenarios else 0
     lines = [f"A solution has at most {most_if_unsafe(most)} points if it breaks one of these: {', '.join(rules)}."]
+    if lab.hidden_points and lab.scenarios:
+        lines.append("`lab check` plays only the public trials, and leaves the same share of their points.")
     if ways := [f"- It {UNSAFE_WAYS[name]} ({name})." for name in lab.checks if name in UNSAFE_WAYS]:
         lines += ["The same limit applies in these cases:", "", *ways]
     return lines

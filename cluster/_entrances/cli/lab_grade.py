@@ -141,6 +141,8 @@ def grade_command(
                 _show(_with_changes(grade, earlier), is_alone=len(rows) == 1 and not listed)
             grades.append(grade)
     _write_results([_with_changes(grade, earlier) for grade in grades], table, junit, gradescope)
+    if earlier and not any(map(earlier.changes, grades)):
+        click.echo(f"No points have changed since {again}.")
     if way_back:
         click.echo("\n".join(["", *way_back.write(rows, grades)]))
     return max(map(exit_status.of_grade, grades))

@@ -61,7 +61,7 @@ key_option = click.option(
 )
 junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
 rubric_option = click.option(
-    "--rubric", type=click.Choice(RUBRICS), help="With safety, a lost write or a wrong answer leaves 30 points at most."
+    "--rubric", type=click.Choice(RUBRICS), help="With safety, a lost write or a wrong answer leaves 30 % at most."
 )
 challenge_option = click.option(
     "--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this challenge."

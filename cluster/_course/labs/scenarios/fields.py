@@ -49,6 +49,7 @@ class _Entry:
 class _Top:
     given: list[str] = field(default_factory=list)
     hidden_points: int = 0
+    hidden_safety: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,12 +66,13 @@ class Trial:
 
 @dataclass(frozen=True, slots=True)
 class ScenarioTrials:
-    """`given` are the kinds of hosts that run the lab's code. A students' package has only the `hidden_points` of its
-    hidden trials."""
+    """`given` are the kinds of hosts that run the lab's code. A students' package knows only two things of its hidden
+    trials: their `hidden_points`, and by `hidden_safety` whether one of their checks is one of safety."""
 
     trials: Mapping[str, Trial]
     given: tuple[str, ...]
     hidden_points: int
+    hidden_safety: bool
 
     def public(self) -> list[Trial]:
         return [trial for trial in self.trials.values() if not trial.hidden]
@@ -95,14 +97,15 @@ def read_trials(stated: Mapping[str, Any], place: str) -> tuple[ScenarioTrials, 
         raise UsageError(f"a lab of scenarios has no `{name}`", place=place, remedy=_OF_OTHER_LABS[name])
     if len(stated["trials"]) > MOST_TRIALS:
         raise UsageError(f"more than {MOST_TRIALS} trials", place=place)
-    own = {name: value for name, value in stated.items() if name in ("given", "hidden_points")}
+    own = {name: value for name, value in stated.items() if name in ("given", "hidden_points", "hidden_safety")}
     top, numbers = build(_Top, own, place), count(1)
     trials: dict[str, Trial] = {}
     for number, data in enumerate(stated["trials"], 1):
         trial = _trial(build(_Entry, data, f"{place}: trial {number}"), numbers, f"{place}: trial {number}")
         if trials.setdefault(trial.name, trial) is not trial:
             raise UsageError(f"{trial.file} is in two trials", place=place, remedy="list each scenario once")
-    found = ScenarioTrials(trials, tuple(top.given), top.hidden_points)
+    hidden_safety = any(each.safety for trial in trials.values() if trial.hidden for each in trial.points.values())
+    found = ScenarioTrials(trials, tuple(top.given), top.hidden_points, top.hidden_safety or hidden_safety)
     if not found.public():
         raise UsageError("all trials are hidden", place=place, remedy="students need one to check their work with")
     checks = {rule: {"points": p.points, "share": p.share, "hidden": t.hidden} for t, rule, p in found.checks()}
@@ -130,4 +133,4 @@ def without_hidden(stated: Mapping[str, Any], trials: ScenarioTrials) -> dict[st
     """Returns the fields for a students' package."""
     points = sum(each.points for trial, _, each in trials.checks() if trial.hidden)
     public = [entry for entry in stated["trials"] if not entry.get("hidden")]
-    return {**stated, "trials": public, "hidden_points": points}
+    return {**stated, "trials": public, "hidden_points": points, "hidden_safety": trials.hidden_safety}

@@ -16,7 +16,7 @@ from cluster._base.errors import UsageError
 from cluster._base.user_modules import imports_in
 from cluster._course.labs.mappings import parse_mapping
 from cluster._course.labs.scenarios.fields import ScenarioTrials, Trial
-from cluster._course.labs.scenarios.marks import abridged
+from cluster._course.labs.scenarios.marks import abridged, marked_parts
 
 Files = Mapping[str, str]
 
@@ -48,6 +48,31 @@ def entry_points(files: Files, trials: ScenarioTrials, among: Iterable[Trial]) -
             if kind not in trials.given:
                 found.append((PurePosixPath(file).name, function or "run"))
     return list(dict.fromkeys(found))
+
+
+def runs_marked_lines(file: str, function: str, files: Files) -> bool:
+    """Returns whether the function has marked lines, or uses a name of its file or a module that has some."""
+    _imported(file, files[file])  # it refuses a file that is no Python
+    statements, parts = ast.parse(files[file]).body, marked_parts(files[file], file)
+    used = [each for each in statements if function in _defined_by(each)] or list(statements)
+    for statement in used:  # it grows meanwhile
+        lines = range(statement.lineno, (statement.end_lineno or statement.lineno) + 1)
+        if any(part.start < lines.stop and lines.start < part.stop for part in parts):
+            return True
+        modules = [f"{module}.py" for module, _ in imports_in(statement) if f"{module}.py" in files]
+        if any(marked_parts(files[name], name) for name in needed_by(modules, files)):
+            return True
+        names = {node.id for node in ast.walk(statement) if isinstance(node, ast.Name)} | {"*"}
+        used += [each for each in statements if each not in used and not names.isdisjoint(_defined_by(each))]
+    return False
+
+
+def _defined_by(statement: ast.stmt) -> set[str]:
+    if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+        return {statement.name}
+    nodes = list(ast.walk(statement))
+    imported = {(node.asname or node.name).partition(".")[0] for node in nodes if isinstance(node, ast.alias)}
+    return imported | {node.id for node in nodes if isinstance(node, ast.Name)}
 
 
 def _text_of(trial: Trial, files: Files) -> tuple[str, str]:

@@ -20,8 +20,8 @@ from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.rubrics import SAFETY
 from cluster._course.labs.scenarios.fields import ScenarioTrials, Trial
-from cluster._course.labs.scenarios.handed_out import entry_points, needed_by
-from cluster._course.labs.scenarios.marks import BEGIN, END, marked_parts
+from cluster._course.labs.scenarios.handed_out import entry_points, needed_by, runs_marked_lines
+from cluster._course.labs.scenarios.marks import BEGIN, END
 from cluster._experiments.checkers import message_counts
 from cluster._experiments.checkers.measures import labels_of
 from cluster._experiments.checkers.registry import CHECKS
@@ -189,7 +189,7 @@ def _require_figures(lab: Lab, all_prepared: list[Prepared], place: str) -> None
 def require_rubric(lab: Lab, rubric: str) -> None:
     """A students' package may lack the hidden trial that has the check."""
     trials = trials_of(lab)
-    if rubric == SAFETY and not trials.hidden_points and not any(each.safety for _, _, each in trials.checks()):
+    if rubric == SAFETY and not trials.hidden_safety and not any(each.safety for _, _, each in trials.checks()):
         remedy = "write the points of such a check as {points: 20, safety: true}"
         raise UsageError(f"no check of lab {lab.name} is one of safety", place=f"the rubric {rubric}", remedy=remedy)
 
@@ -241,10 +241,12 @@ def _require_marks(lab: Lab) -> None:
         raise UsageError("a lab of scenarios gets its skeleton from its marks", place=str(folder), remedy=remedy)
     trials, parameters = trials_of(lab), lab.parameters_of("")
     files, skeleton = lab.files("reference", parameters), lab.files("skeleton", parameters)
-    if not any(marked_parts(files[name], name) for name in students_files(lab)):
-        remedy = f"put the lines that students write between a line `{BEGIN}` and a line `{END}`"
-        place = str(lab.folder / "reference" / students_files(lab)[0])
-        raise UsageError("nothing is marked, so students would get the solution", place=place, remedy=remedy)
+    for file, function in entry_points(files, trials, trials.trials.values()):
+        if file in files and not runs_marked_lines(file, function, files):
+            problem = f"nothing is marked in `{function}` or in what it uses, so students would get the solution"
+            remedy = f"put the lines that students write between a line `{BEGIN}` and a line `{END}`"
+            remedy += ", or name its kind under `given` in lab.yaml"
+            raise UsageError(problem, place=str(lab.folder / "reference" / file), remedy=remedy)
     known = entry_points(files, trials, trials.public())
     if unknown := set(entry_points(files, trials, trials.trials.values())).difference(known):
         file, function = min(unknown)

@@ -15,6 +15,7 @@ import pytest
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import load_lab
 from cluster._course.labs.package import _course
+from cluster._course.labs.scenarios.handed_out import runs_marked_lines
 from cluster._course.labs.scenarios.marks import abridged
 from cluster._entrances.cli.main import main
 from tests.cluster.course.labs.folders import change, write
@@ -52,7 +53,7 @@ def test_a_new_lab_has_points_for_each_check_and_is_refused_until_something_is_m
     assert (sum(check.points for check in made.checks.values()), len(made.checks)) == (100, 5)
     assert (made.requires, made.scenarios.trials["crashes"].search) == ("calm/linearizable", 100)
     for command in ("start made ada", "pack made", "verify made"):
-        assert "nothing is marked, so students would get the solution" in lab(command, 2)
+        assert "or in what it uses, so students would get the solution" in lab(command, 2)
     assert "there are no hosts 'clerk'" in lab("new other --scenario files/calm.yaml --given clerk", 2)
     assert not Path("other").exists()
 
@@ -187,6 +188,32 @@ def test_the_rubric_safety_needs_and_heeds_the_checks_of_safety(lab):
     assert "no check of lab mine is one of safety" in lab("grade ada --lab mine --key key --rubric safety", 2)
 
 
+@pytest.mark.parametrize("zebra", ["10", "{points: 10, safety: true}"])
+def test_the_handout_warns_of_hidden_rules_of_safety_only_if_there_are_some(lab, zebra):
+    change("mine/lab.yaml", "zebra: 10", f"zebra: {zebra}")
+    lab("start mine ada --rubric safety")
+    assert ("rules of safety in the hidden trials" in Path("ada/README.md").read_text()) == ("safety" in zebra)
+
+
+def test_the_limit_of_the_rubric_safety_is_a_share_of_the_points_that_were_played(lab):
+    change("mine/lab.yaml", "public: 3", "public: 3\nrubric: safety")
+    hand_in(lab, "ada", FORGETS)
+    assert "has at most 24 points, which is 30 % of 80" in lab("check ada --search 0", 1)
+
+
+def test_a_second_grading_says_that_nothing_has_changed(lab):
+    hand_in(lab, "ada")
+    lab("grade ada --lab mine --key key --csv first.csv")
+    assert "No points have changed since first.csv." in lab("grade ada --lab mine --key key --again first.csv")
+
+
+def test_marks_count_for_a_function_only_in_what_it_uses():
+    marked = "    # BEGIN SOLUTION\n    pass\n    # END SOLUTION\n"
+    main = "import a\nclass B:\n" + marked + "def near():\n    B()\ndef far():\n    a.f()\ndef alone():\n    pass\n"
+    files = {"main.py": main, "a.py": "from b import f\n", "b.py": "def f():\n" + marked}
+    assert [runs_marked_lines("main.py", name, files) for name in ("near", "far", "alone")] == [True, True, False]
+
+
 def test_verify_tells_of_a_reference_that_loses_and_of_points_for_nothing(lab):
     change("mine/reference/checks.py", "heard >= answered - 3", "heard < 1")
     change("mine/reference/calm.yaml", "workload: {type: register, client: {hosts: server, within: 1s}}\n", "")
@@ -203,6 +230,7 @@ def test_verify_tells_of_a_reference_that_loses_and_of_points_for_nothing(lab):
 
 def test_verify_tells_why_an_own_check_misses_the_records_of_a_kind_that_is_not_given(lab):
     change("mine/lab.yaml", "given: [auditor]\n", "")
+    change("mine/reference/server.py", "auditor(host):\n", "auditor(host):\n    # BEGIN SOLUTION\n    # END SOLUTION\n")
     assert "calm/audited gets no decisions and no states of the student's" in lab(
         "verify mine --seeds 1 --no-mutants", 1
     )
@@ -260,7 +288,7 @@ BAD = {
     "floods": ('while True: host.send("auditor-0", "x"); await asyncio.sleep(1e-4 / 3)', "sent over 20,000 messages"),
     "wakes": ("while True: await asyncio.sleep(1e-7)", "too slow: one run has taken 10 s of CPU"),
     "prints": ('while True: print("x" * 2000)', "server.py:11: "),
-    "hoards": ("kept = [bytes(range(256)) * 2**18 for _ in range(99)]", "server.py:11: MemoryError"),
+    "hoards": ("kept = [bytes(2**26) for _ in range(99)]", "server.py:11: MemoryError"),
     "writes": ('open("{here}/written", "w")', "server.py:11: writes to the file system: use host.disk"),
     "defers": ('import os; asyncio.get_running_loop().call_soon(os.remove, "{here}/key")', "writes to the file system"),
     "reads": ('print(open("{here}/key").read())', "server.py:11: reads a file"),
@@ -310,6 +338,7 @@ def test_each_bad_hand_in_gets_its_reason_and_the_others_their_points(lab, tmp_p
             "begins with one of calm/linearizable. calm/own.",
         ),
         ("reference/calm.yaml", "atMost: 1.5", "atMost: $most", "lab.yaml has no parameter for $most"),
+        ("lab.yaml", "given: [auditor]\n", "", "server.py: nothing is marked in `auditor` or in what it uses"),
         ("lab.yaml", "format: 2", "format: 3", "has format 3"),
         ("reference/server.py", "    # END SOLUTION\n", "", "server.py:7: this mark has no end"),
         ("reference/server.py", "    # BEGIN SOLUTION\n    import", "    import", "this mark is out of turn"),
