@@ -53,6 +53,7 @@ MODULES = {
     "scenario": "cluster._experiments.scenario.sections",
     "link to a moment": "cluster._entrances.browser.moments",
     "lab": "cluster._course.labs.definition",
+    "lab of scenarios": "cluster._course.labs.scenarios.fields",
     "student's folder": "cluster._course.labs.submission",
     "rubric `safety`": "cluster._course.labs.rubrics",
 }
@@ -81,12 +82,12 @@ def test_a_version_is_a_positive_number(found):
         check_format("the data", found, 1, "file")
 
 
-def assert_refused(folder, read, error=UsageError):
+def assert_refused(folder, read, error=UsageError, said=NEWER):
     def contents():
         return {path: path.is_file() and path.read_bytes() for path in folder.rglob("*")}
 
     before = contents()
-    with pytest.raises(error, match=NEWER):
+    with pytest.raises(error, match=said):
         read()
     assert contents() == before
 
@@ -157,9 +158,9 @@ def test_a_round_of_the_gym(tmp_path):
 def test_a_lab(tmp_path):
     lab, folder = shipped_lab("1"), tmp_path / "mine"
     handout.copy_lab(lab, folder)
-    restate(folder / "lab.yaml", b"format: 1\n", b"format: 2\nof_tomorrow: true\n")
-    assert_refused(folder, lambda: load_lab(folder))
-    restate(folder / "lab.yaml", b"format: 2\nof_tomorrow: true\n", b"")
+    restate(folder / "lab.yaml", b"format: 1\n", b"format: 3\nof_tomorrow: true\n")
+    assert_refused(folder, lambda: load_lab(folder), said=NEWER.replace("2", "3").replace("1", "2"))
+    restate(folder / "lab.yaml", b"format: 3\nof_tomorrow: true\n", b"")
     assert load_lab(folder).checks == lab.checks
 
 

@@ -167,6 +167,9 @@ class Causes:
     def waiting(self, wait: Noted, span: Span) -> Link:
         """Returns the wait with what has kept it up during the span, which need not be what began it."""
         step = self.decided(wait).step
+        if wait.decision.rule == FAILING.rule and (peers := [each.peer for each in self._lasting(wait, span)]):
+            servers = {peer: wait.decision.facts["servers"][peer] for peer in peers}
+            step = replace(step, text=sentence(wait.decision._replace(facts={"servers": servers})))
         return Link(wait, replace(step, time=min(step.time, span.until)), partial(self._causes, wait, span))
 
     def holding(self, subject: str, at: float) -> list[Link]:
@@ -209,7 +212,9 @@ class Causes:
                     yield Message(writer, noted.host, f"{title(trigger.subject)}, through the API")
 
     def _causes(self, noted: Noted, span: Span | None) -> list[Link]:
-        triggers = noted.decision.because
+        triggers: Sequence[Trigger] = noted.decision.because
+        if noted.decision.rule == FAILING.rule and span is not None:
+            triggers = self._lasting(noted, span) or triggers
         surplus = [trigger for trigger in triggers if isinstance(trigger, Awaited)][MAX_ALIKE:]
         links = [link for trigger in triggers if trigger not in surplus for link in self._of(noted, trigger, span)]
         if noted.decision.rule == SHORT and noted.decision.facts["queued"]:
@@ -219,6 +224,11 @@ class Causes:
         if noted.decision.rule == "container-exited" and all(link.starts_pod for link in links):
             links = self._forgotten_eviction(noted.decision.subject, noted.time) or links
         return links or self._busy_machine(noted, span) or self._without_trigger(noted)
+
+    def _lasting(self, failing: Noted, span: Span) -> list[Silence]:
+        """Returns the silences that still have an obstacle. Such a wait lists each server that has failed once."""
+        silences = [trigger for trigger in failing.decision.because if isinstance(trigger, Silence)]
+        return [each for each in silences if len(silences) > 1 and self._still_in_way(failing, each, span)]
 
     def _restarted_toleration(self, wait: Noted, at: float) -> list[Link]:
         """Returns the change of leader without which the pod would have been evicted by then.
@@ -326,19 +336,17 @@ class Causes:
 
     def _silent(self, noted: Noted, silence: Silence, span: Span | None) -> list[Obstacle]:
         """A wait may outlast its obstacle, and then what began it is still its cause."""
+        if span is not None and (found := self._still_in_way(noted, silence, span)):
+            return found
         obstacles, first = self.indexes.obstacles, Span(noted.time - silence.seconds, noted.time)
-        symptoms = noted.decision.facts["servers"] if noted.decision.rule == FAILING.rule else {}
-        if symptoms.get(silence.peer) == "leaderless":
-            # That answer comes at once, and beside it the least delay would count as long.
-            silence = silence._replace(seconds=max(silence.seconds, BRIEF))
-        if span is not None:
-            since = max(first.since, min(span.since, span.until - first.seconds))
-            if found := obstacles.behind(noted.host, silence, Span(since, span.until)):
-                return found
-        found = obstacles.behind(noted.host, silence, first)
+        found = obstacles.behind(noted.host, _noticeable(noted, silence), first)
         if not found and is_own(noted.decision):
             return obstacles.brief(noted.host, silence, first)
         return found
+
+    def _still_in_way(self, noted: Noted, silence: Silence, span: Span) -> list[Obstacle]:
+        since = max(noted.time - silence.seconds, min(span.since, span.until - silence.seconds))
+        return self.indexes.obstacles.behind(noted.host, _noticeable(noted, silence), Span(since, span.until))
 
     def _seen(self, noted: Noted, saw: Saw) -> Write | None:
         changes, facts = self.indexes.changes, noted.decision.facts
@@ -488,6 +496,13 @@ class Causes:
                 return fault_link(fault)
             case Hits() as hits:
                 return _hit(hits, obstacle.span)
+
+
+def _noticeable(noted: Noted, silence: Silence) -> Silence:
+    """A member without a leader answers at once, and beside that answer the least delay would count as long."""
+    symptoms = noted.decision.facts["servers"] if noted.decision.rule == FAILING.rule else {}
+    is_leaderless = symptoms.get(silence.peer) == "leaderless"
+    return silence._replace(seconds=max(silence.seconds, BRIEF)) if is_leaderless else silence
 
 
 def _without_cause(noted: Noted) -> Link:

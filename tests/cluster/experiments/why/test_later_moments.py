@@ -66,8 +66,9 @@ def test_a_member_that_is_ignored_is_not_explained_by_a_cut_that_has_been_healed
         cluster.sleep(10)
         lasting = cluster.partition(leader, second)
         cluster.sleep(120)
-        answer = cluster.why(second)
-    assert roots(answer) == {*lasting.ids}
+        answer, of_its_client = cluster.why(second), cluster.why(second.replace("store", "apiserver"))
+    assert roots(answer) == roots(of_its_client) == {*lasting.ids}
+    assert of_its_client.steps[-1].text == f"finds no leader at {second}"
     assert [step.host for step in answer.steps if step.rule == "raft-vote-refused"] == [first]
 
 
