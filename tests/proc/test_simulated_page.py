@@ -57,6 +57,8 @@ def test_a_cut_is_stepped_taken_back_and_compared(tmp_path):
 SMALLEST_TEXT = """Math.min(...[...document.querySelectorAll('main *')].filter((each) => each.checkVisibility()
   && [...each.childNodes].some((node) => node.nodeType === 3 && node.data.trim()))
   .map((each) => parseFloat(getComputedStyle(each).fontSize)))"""
+IS_ANSWERED = "import('/assets/model.js').then(({model}) => !model.isStepping && model.notice?.text !== 'working…')"
+"""The page shows a command's effect before that command ends, and a `time step` would still interrupt it."""
 CUT_OFF = """[document.documentElement, ...document.querySelectorAll('.map, .map-machine, aside, #sentence')]
   .filter((each) => each.scrollHeight > each.clientHeight + 1 || each.scrollWidth > each.clientWidth + 1)
   .map((each) => each.textContent)"""
@@ -79,10 +81,11 @@ def test_the_projector_shows_pods_timers_and_votes_in_large_type(tmp_path):
         tab.sees("[data-name=worker-1]", "API: Readyin truth: off")
         tab.key("ArrowRight")
         tab.sees("#sentence", "marked the node NotReady")
+        until(lambda: tab.ask(IS_ANSWERED))
         shell.run("time", "step", "6s")
         tab.sees("[data-name=worker-1] .map-pod.is-gone + .timer-toleration", "evicted in 29")
         tab.key("c")
-        until(lambda: shell.control("status")["rules"])
+        until(lambda: shell.control("status")["rules"] and tab.ask(IS_ANSWERED))
         shell.run("time", "step", "--kind", "raft.prevote")
         tab.sees(".map-tally", "votes: 1, needs 2")
         tab.until("document.querySelector('canvas').dataset.kinds.includes('raft.prevote')")
