@@ -141,7 +141,7 @@ def _points_of_reference(lab: Lab, tally: grading.Tally, seeds: int) -> Iterator
 def _figures(lab: Lab, figures: Mapping[str, list[float | str]], seeds: int) -> Iterator[Line]:
     for name, values in figures.items():
         if not values:
-            yield False, f"no run has the figure {name}, which `questions` asks for; choose one of the others"
+            yield False, f"figure {name}, of 0 runs: no run has it; let `questions` ask for one of the others"
             continue
         numbers = [value for value in values if not isinstance(value, str)]
         spread = f"{min(numbers):g} to {max(numbers):g}, median {median(numbers):g}" if numbers else ""

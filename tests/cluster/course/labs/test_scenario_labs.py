@@ -166,7 +166,7 @@ def test_a_check_without_its_grounds_gives_only_that_reason(lab):
 
 def test_verify_refuses_a_question_about_a_figure_that_no_run_has(lab):
     change("mine/lab.yaml", "trials:", "questions: {calm/own.m: How many?}\ntrials:")
-    assert "FAIL no run has the figure calm/own.m" in lab("verify mine --seeds 1 --no-mutants", 1)
+    assert "FAIL figure calm/own.m, of 0 runs: no run has it" in lab("verify mine --seeds 1 --no-mutants", 1)
 
 
 def test_parameters_reach_scenarios_and_constants_and_figures_answer_questions(lab):
