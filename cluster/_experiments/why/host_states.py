@@ -59,19 +59,12 @@ def _candidates(causes: Causes, component: str, at: float) -> list[Link]:
 
 def _standbys(causes: Causes, takeover: Noted, ended: list[Link], at: float) -> list[Link]:
     """Returns the wait of each candidate that works, and may take the former leader's Lease only when it runs out."""
-    role, links = takeover.decision.subject, []
     if takeover.decision.rule != "lease-acquired" or any(link.step.rule == "lease-released" for link in ended):
         return []
-    waits = [each for each in causes.indexes.decisions.back_from(role, at) if each.decision.rule == "lease-awaited"]
-    for host in causes.indexes.processes.of_component(role.removeprefix("leader:")):
-        if causes.blocked(host, at):
-            continue
-        text = f"waits for the Lease of {takeover.host} to run out"
-        wait = next((each for each in waits if each.host == host and each.time >= ended[0].step.time), None)
-        if wait is not None and (left := wait.time + wait.decision.facts["seconds"] - at) > 0:
-            text += f", which it does in {left:.1f} s"
-        links.append(derived(Step(at, host, text, "awaits-lease", role, waits=True), ended))
-    return links
+    role, text = takeover.decision.subject, f"waits for the Lease of {takeover.host} to run out"
+    hosts = causes.indexes.processes.of_component(role.removeprefix("leader:"))
+    steps = [Step(at, host, text, "awaits-lease", role, waits=True) for host in hosts if not causes.blocked(host, at)]
+    return [derived(step, ended) for step in steps]
 
 
 def _foreign_leader(causes: Causes, component: str, at: float, last_known: str) -> State | None:

@@ -167,11 +167,6 @@ class Candidate:
             cause = Earlier(self.predecessor, subject, "lease-released")
         return Decision(subject, "lease-acquired", facts, (cause,), revision=revision_of(self.observed or {}))
 
-    def wait(self, subject: str, now: float) -> Decision:
-        """Says for how long rule 1 keeps it from taking the Lease, unless the holder renews that."""
-        facts = {"holder": holder_of(self.observed), "seconds": round(max(0.0, self.expires_at() - now), 3)}
-        return Decision(subject, "lease-awaited", facts)
-
     def loss(self, subject: str, apiserver: str, now: float) -> Decision:
         """Says why it leads no more, after `stop_leading`."""
         if self.has_rival:
@@ -268,26 +263,19 @@ class Elector:
             self.candidate = self._new_candidate(self._new_identity())
 
     async def _acquire(self) -> None:
-        seen, was_overdue = None, False
+        seen = None
         while self._host.is_disabled("lease-takeover") or not await self._try_acquire_or_renew():
-            is_new, is_overdue = self.candidate.holder != seen, self._is_overdue()
-            if is_new:
+            if self.candidate.holder != seen:
                 seen = self.candidate.holder
                 self._note("standby")
-            if self.candidate.has_rival and (is_new or (is_overdue and not was_overdue)):
-                record(self._host, self.candidate.wait(self._subject, asyncio.get_running_loop().time()))
-            was_overdue = is_overdue
             self._note_takeover()
             await self._reads.sleep(self._standby_pause())
         self._timers.end_all()
 
-    def _is_overdue(self) -> bool:
-        period = max(self._timing.leader_renew, self._timing.leader_retry)
-        return asyncio.get_running_loop().time() > self.candidate.observed_at + OVERDUE * period
-
     def _note_takeover(self) -> None:
-        candidate = self.candidate
-        if self._is_overdue() and candidate.has_rival:
+        candidate, period = self.candidate, max(self._timing.leader_renew, self._timing.leader_retry)
+        is_overdue = asyncio.get_running_loop().time() > candidate.observed_at + OVERDUE * period
+        if is_overdue and candidate.has_rival:
             self._timers.show(Timer(TAKEOVER, "", candidate.observed_at, candidate.expires_at()))
         else:
             self._timers.end(TAKEOVER)

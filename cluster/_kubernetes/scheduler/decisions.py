@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 from itertools import islice
-from typing import Any
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.core.volume_views import claims_of
@@ -45,12 +44,11 @@ def unschedulable(pod: PodInfo, result: ScheduleResult, nodes: Mapping[str, Node
     if result.check is not None and result.check.blocked:
         return _wait(pod.obj, "pod-blocked", {"message": result.check.blocked})
     closed = _closed_nodes(pod, result, nodes)
-    counts = Counter(reason for name, reasons in result.rejected.items() if name not in closed for reason in reasons)
-    facts: dict[str, Any] = {"closed": closed, "reasons": dict(counts)}
-    if closed:
-        facts["others"] = len(nodes) - len(closed)
+    if not closed:
+        counts = Counter(reason for reasons in result.rejected.values() for reason in reasons)
+        return _wait(pod.obj, "pod-unschedulable", {"closed": {}, "reasons": dict(counts)})
     seen = [_saw_closed(nodes[name], taint) for name, taint in closed.items()]
-    return _wait(pod.obj, "pod-unschedulable", facts, *seen)
+    return _wait(pod.obj, "pod-unschedulable", {"closed": closed, "others": len(nodes) - len(closed)}, *seen)
 
 
 def _closed_nodes(pod: PodInfo, result: ScheduleResult, nodes: Mapping[str, NodeInfo]) -> dict[str, str]:

@@ -149,7 +149,6 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "apiserver-unready": "is not ready and turns clients away, since {checks} checks of the store have failed",
     "apiserver-ready": "passed {checks} checks of the store, and took clients again",
     "lease-acquired": _lease_acquired,
-    "lease-awaited": lambda facts: f"leaves the Lease to {facts['holder']} for at least {_seconds(facts)} more",
     "lease-lost": _lease_lost,
     "lease-released": "ended its work, and released the Lease",
 }

@@ -162,7 +162,7 @@ def test_a_coming_eviction_is_named_until_its_taint_is_gone():
         assert cluster.why("deployment/web").differences == ()
 
 
-def test_a_standby_says_how_long_it_waits_for_the_lease():
+def test_a_standby_waits_for_the_lease_of_the_former_leader():
     with capstan.Cluster.simulated(profile="kubernetes", masters=2) as cluster:
         (leader,) = cluster.find("leader:scheduler")
         (standby,) = {"scheduler-0", "scheduler-1"} - {leader}
@@ -175,7 +175,7 @@ def test_a_standby_says_how_long_it_waits_for_the_lease():
     assert answer.subject == "leader:scheduler"
     assert (answer.steps[-1].host, answer.steps[-1].text) == (
         standby,
-        f"waits for the Lease of {leader} to run out, which it does in 10.0 s",
+        f"waits for the Lease of {leader} to run out",
     )
 
 
