@@ -26,6 +26,7 @@ from cluster._world.rpc import Rpc
 from cluster._world.timer_notes import ELECTION, OVERDUE, QUORUM, Timer, TimerNotes
 from cluster._world.wire import pack, unpack
 from store import codec
+from store._slow_disk.delays import DiskDelays
 from store._teaching.initial_logs import first_state
 from store._teaching.raft_state import RaftState
 from store.config import Config
@@ -92,7 +93,9 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
         rpc.serve_cast(kind, receive)
     KVService(config, member, Switches(host, config, member, member.node)).register(rpc)
     watches.register(rpc)
-    AdminService(host, config, member, member.node, storage, member.connections).register(rpc)
+    AdminService(host, config, member, member.node, storage, member.connections, member.delays).register(rpc)
+    if member.delays is not None:
+        member.delays.register(rpc)
     rpc.serve_fast("store.has-had-leader", lambda request, answer: answer.ok(member.has_had_leader))
     with halt_on_disk_error(host, "disk-failed"):
         await member.work()
@@ -135,6 +138,10 @@ class Member:
         self.config = config
         self.machine = machine
         self._storage = storage
+        self.delays: DiskDelays | None = None
+        if config.blocking_sync:
+            self.delays = DiskDelays(config.heartbeat, machine, publish)
+            publish = self.delays.note_change
         self._publish = publish
         self._loop = asyncio.get_running_loop()
         self._now = host.clock.monotonic
@@ -544,9 +551,13 @@ class Member:
             return
         self._bus.flush()
         if self._storage.try_sync():
+            if self.delays is not None:
+                self.delays.end_sync()
             self._on_durable()
             self._bus.flush()
         else:
+            if self.delays is not None:
+                self.delays.begin_sync(is_leader=self.node.role is LEADER)
             self._syncing = self._loop.create_task(self._sync())
 
     def _on_durable(self) -> None:
@@ -574,6 +585,8 @@ class Member:
             self._fail(error)
             return
         self._syncing = None
+        if self.delays is not None:
+            self.delays.end_sync()
         # etcd counts time in ticks of a heartbeat, and loses all but one of those that pass during a sync. Otherwise a
         # candidate's own sync would use up its timeout, and slow disks could never elect a leader.
         lost = self._now() - began - self.config.heartbeat

@@ -70,6 +70,8 @@ class MemberStatus(NamedTuple):
     wal_segments: int = 0
     awaits_retransmission: bool = False
     """Whether its own connection to the leader is still stalled after a cut."""
+    has_slow_disk: bool = False
+    """Whether its syncs take longer than a heartbeat. Only a member with the option `blocking_sync` says so."""
 
 
 class Router:

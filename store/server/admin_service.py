@@ -32,6 +32,7 @@ from cluster._world.host import Host
 from cluster._world.program_exit import TERMINATE
 from cluster._world.retransmission import Connections
 from cluster._world.rpc import Request, Responder, Rpc
+from store._slow_disk.delays import DiskDelays
 from store.backup import BackupHead, write_backup
 from store.config import Config
 from store.raft import confchange
@@ -70,8 +71,10 @@ class AdminService:
         node: Node,
         storage: Storage,
         connections: Connections | None = None,
+        delays: DiskDelays | None = None,
     ) -> None:
         self._connections = connections
+        self._delays = delays
         self._host = host
         self._config = config
         self._member = member
@@ -118,8 +121,10 @@ class AdminService:
             raise StatusError("ServiceUnavailable", f"{self._host.name} is shutting down")
         machine, storage = self._member.machine, self._storage
         status, space, snapshot = self._node.status(), machine.space, storage.snapshots.newest
-        # Digests cover the sizes of messages, so a store without the option `retransmit` leaves this field out.
+        # Digests cover the sizes of messages, so the last two fields are left out where they cannot be true.
         stall = [] if self._connections is None else [self._connections.awaits_retransmission(status.leader)]
+        if self._delays is not None and self._delays.is_slow:
+            stall = [any(stall), True]
         answer.ok(
             (
                 status.id,

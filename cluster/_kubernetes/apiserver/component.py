@@ -53,6 +53,7 @@ from cluster._kubernetes.apiserver.storage.encryption import Reencryption, load_
 from cluster._kubernetes.apiserver.storage.health import StoreCheck
 from cluster._kubernetes.apiserver.storage.member_monitor import MemberMonitor
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
+from cluster._kubernetes.apiserver.storage.slow_member import SlowMember
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
 from cluster._world.decisions.failed_requests import FailedRequests
 from cluster._world.decisions.overload import QUOTA, STORE_FULL, STORE_HAS_ROOM
@@ -98,7 +99,8 @@ class Apiserver:
         self._monitor = MemberMonitor(host, store, config.prefer if config.stacked else "", timing, failures)
         on_full = partial(record, host, Decision(QUOTA, STORE_FULL, waits=True))
         on_room = partial(record, host, Decision(QUOTA, STORE_HAS_ROOM))
-        connection = StoreConnection(timing, self._monitor, on_full, on_room)
+        slow_member = SlowMember(self.rpc, store, self._monitor.watched, timing.store_read_timeout)
+        connection = StoreConnection(timing, self._monitor, on_full, on_room, slow_member)
         storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection, host.unpack_shared)
         self._reencryption = Reencryption(storage, timing.request_timeout)
         self.cache = WatchCache(KINDS, config.window, config.window_bytes, config.window_seconds)

@@ -62,10 +62,16 @@ class EndpointReconciler:
 
     async def _reconcile(self) -> None:
         addresses = await self._live_addresses()
-        if self._address not in addresses or not await self._renew():
+        # Kubernetes takes a new lease in each round, and lets the old one end. Renewing costs less, and only a slow disk
+        # shows the difference.
+        if self._connection.has_slow_disk or self._address not in addresses or not await self._renew():
             await self._register()
             addresses = await self._live_addresses()
         await self._publish(addresses)
+
+    def _patience(self) -> float:
+        """Returns the seconds for one request. One that a slow disk holds up is still answered in the end."""
+        return self._connection.timing.store_read_timeout if self._connection.has_slow_disk else self._period
 
     async def _publish(self, addresses: list[str]) -> None:
         if addresses:
@@ -76,7 +82,7 @@ class EndpointReconciler:
         # At the same tick all apiservers read, and each would cost the leader a round of messages.
         read = "lease" if self._connection.timing.is_aligned else "linearizable"
         listing = partial(self._store.range, PREFIX, prefix_end(PREFIX), read=read)
-        found = await self._connection.read(listing, self._period)
+        found = await self._connection.read(listing, self._patience())
         return [kv.key.removeprefix(PREFIX).decode(errors="replace") for kv in found.kvs]
 
     async def _renew(self) -> bool:
@@ -93,14 +99,14 @@ class EndpointReconciler:
 
     async def _register(self) -> None:
         write, key = self._connection.write, PREFIX + self._address.encode()
-        lease = await write(partial(self._store.lease_grant, ceil(LEASE_PERIODS * self._period)), self._period)
-        await write(partial(self._store.put, key, b"", lease=lease.id), self._period)
+        lease = await write(partial(self._store.lease_grant, ceil(LEASE_PERIODS * self._period)), self._patience())
+        await write(partial(self._store.put, key, b"", lease=lease.id), self._patience())
         self._lease = lease.id
 
     async def _write(self, wanted: Object) -> None:
         kind = KINDS[wanted["kind"]]
         stored = self._cache.get(kind.key, key_of(wanted))
-        deadline = asyncio.get_running_loop().time() + self._period
+        deadline = asyncio.get_running_loop().time() + self._patience()
         if stored is None:
             await self._writes.create(kind, Call(Arguments({"object": wanted}), deadline))
             return

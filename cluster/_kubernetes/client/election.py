@@ -31,6 +31,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -252,9 +253,15 @@ class Elector:
             beginning = Earlier("", self._subject, "lease-lost")
             self.candidate = self._new_candidate(self._new_identity())
 
-    async def run_or_exit(self, work: Callable[[], Awaitable[None]]) -> None:
-        """Runs `work` once this host leads. Raises ProgramExit when the Lease is lost."""
+    async def run_or_exit(self, work: Callable[[], Awaitable[None]], *, releases: bool = False) -> None:
+        """Runs `work` once this host leads. Raises ProgramExit when the Lease is lost.
+
+        With `releases` it first tries to free a Lease that it could not renew (client-go: ReleaseOnCancel)."""
         if not await self._lead_once(work, Started()):
+            if releases:
+                with suppress(StatusError):
+                    self.candidate.observe(await self._read(), asyncio.get_running_loop().time())
+                    await self._release()
             lost = Earlier("", self._subject, "lease-lost")
             raise exiting(self._host, self._timing, "leader election lost", 1, lost)
 

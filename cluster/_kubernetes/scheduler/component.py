@@ -113,7 +113,8 @@ async def serve(host: Host, config: Config, new_session: Callable[..., LeaderSes
         pods, nodes = (partial(informers.cache.count, kind) for kind in ("Pod", "Node"))
         elector = Elector(client, host, LEASE, config.timing, pods, nodes)
         client.rpc.serve(TERMINATE, lambda request: elector.resign())
-        group.create_task(elector.run_or_exit(scheduler.work) if exits else elector.run(scheduler.work))
+        run = partial(elector.run_or_exit, releases=not config.timing.is_lenient) if exits else elector.run
+        group.create_task(run(scheduler.work))
 
 
 class Scheduler:

@@ -201,7 +201,7 @@ def _of_etcd(data: dict[str, Any]) -> dict[str, Any]:
 
 _NOT_FROM_ETCD = (
     *("compacted", "learners", "last", "disk_id", "quota", "alarms"),
-    *("snapshot", "snapshot_bytes", "wal_bytes", "wal_segments", "awaits_retransmission"),
+    *("snapshot", "snapshot_bytes", "wal_bytes", "wal_segments", "awaits_retransmission", "has_slow_disk"),
 )
 OTHER_DISK = "other disk"
 """Shown instead of a role: the member has lost its vote and log with its old disk, so it may not vote."""

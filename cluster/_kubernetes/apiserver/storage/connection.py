@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 from math import floor, inf
 from typing import TypeVar
 
@@ -21,6 +22,7 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.call import LEAST
 from cluster._kubernetes.apiserver.storage.member_monitor import RECENT, MemberMonitor, MemberState
+from cluster._kubernetes.apiserver.storage.slow_member import SlowMember
 
 T = TypeVar("T")
 
@@ -37,7 +39,9 @@ class StoreConnection:
         monitor: MemberMonitor | None = None,
         on_full: Callable[[], None] | None = None,
         on_room: Callable[[], None] | None = None,
+        slow_member: SlowMember | None = None,
     ) -> None:
+        self._slow_member = slow_member
         self._on_full, self._on_room = on_full, on_room
         self._is_full = False
         self.timing = timing
@@ -56,7 +60,14 @@ class StoreConnection:
             self.answered_at = _now()
 
     def _note_duration(self, began: float) -> None:
-        self.is_slow = _now() - began >= self.timing.store_health_timeout and not self.timing.is_lenient
+        seconds = _now() - began
+        self.is_slow = seconds >= self.timing.store_health_timeout and not self.timing.is_lenient
+        if seconds > self.timing.raft_heartbeat and self.monitor is not None and not self.timing.is_lenient:
+            self.monitor.note_slow_answer()
+
+    @property
+    def has_slow_disk(self) -> bool:
+        return self.monitor is not None and self.monitor.has_slow_disk
 
     def _note_answer(self, began: float) -> None:
         self._note_duration(began)
@@ -66,7 +77,10 @@ class StoreConnection:
     async def read(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
         began, timeout = _now(), min(timeout, self.timing.store_read_timeout)
         try:
-            answer = await request(timeout=await self._wait_for_member(MemberState.HAS_LEADER, timeout))
+            timeout = await self._wait_for_member(MemberState.HAS_LEADER, timeout)
+            if self._slow_member is not None and self.has_slow_disk:
+                request = partial(self._slow_member.read, request)
+            answer = await request(timeout=timeout)
         except StatusError as error:
             if not _is_outage(error):
                 raise
@@ -95,6 +109,8 @@ class StoreConnection:
             if self._depositions() != depositions:
                 # A paused leader appends the writes that have waited for it, before it learns of the new term.
                 raise StatusError("ServiceUnavailable", "the write was lost with a deposed leader")
+            if self._slow_member is not None and self.has_slow_disk:
+                request = partial(self._slow_member.write, request)
             answer = await request(timeout=timeout)
         except StatusError as error:
             if error.reason == "NoSpace" and not self._is_full:

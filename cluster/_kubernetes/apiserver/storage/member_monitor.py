@@ -52,8 +52,11 @@ class MemberMonitor:
         self.state = MemberState.UNREACHABLE
         self.deposed_while_paused = 0
         """How often the member has fallen silent as the leader, and has come back without its leadership."""
+        self.has_slow_disk = False
+        """Whether the required member, or the only one, has said so at the last probe."""
         self._was_leader = False
         self._has_answered = False
+        self._suspects_disk = False
         self._valid_until = -inf
         self._trusted_until = -inf
         self._change_due = -inf
@@ -107,6 +110,12 @@ class MemberMonitor:
         self._valid_until = self._trusted_until = self._change_due = -inf
         self._wanted.set()
 
+    def note_slow_answer(self) -> None:
+        """A lone member is not probed until its disk is suspected."""
+        if len(self._store.members) == 1 and not self.has_slow_disk:
+            self._suspects_disk = True
+            self._wanted.set()
+
     def note_change(self) -> bool:
         """The watched member has delivered a change, and so has a leader. Returns whether that stands for a probe."""
         if not self._timing.idle_store_probe or self.state is not MemberState.HAS_LEADER:
@@ -134,6 +143,9 @@ class MemberMonitor:
                     on_no_leader()
             else:
                 self.state = MemberState.HAS_LEADER
+                if self._suspects_disk or self.has_slow_disk:
+                    await self._ask_about_disk()
+                    pause = timing.raft_election
             self._wanted.clear()
             self._probed.set()
             self._probed.clear()
@@ -148,6 +160,15 @@ class MemberMonitor:
         await self._wanted.wait()
         self._timer.cancel()
         self._timer = None
+
+    async def _ask_about_disk(self) -> None:
+        try:
+            status = await self._store.status(self._store.members[0], timeout=self._timing.store_health_timeout)
+        except StatusError:
+            self.has_slow_disk = False
+        else:
+            self.has_slow_disk = status.has_slow_disk
+        self._suspects_disk = False
 
     async def _probe(self) -> None:
         before, asked = self.state, self._loop.time()
@@ -188,6 +209,7 @@ class MemberMonitor:
             self.deposed_while_paused += 1
         self._was_leader = status.role == "leader"
         self._has_answered, self._refusals = True, 0
+        self.has_slow_disk = status.has_slow_disk and bool(self.required)
         if status.awaits_retransmission:
             return MemberState.HEARS_LEADER
         needs_none = status.role == "replica"
