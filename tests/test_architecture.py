@@ -26,6 +26,7 @@ WINGS = (
     "cluster._own_hosts",
     "cluster._legacy",
     "store._raftos",
+    "store._slow_disk",
     "store._teaching",
     *(f"nodes._{name}" for name in "kubelet runtime proxy network addons cloud".split()),
 )
@@ -342,6 +343,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._kubernetes.apiserver": (
         "cluster._base.documents",
         "cluster._kubernetes.pki",
+        "store._slow_disk",
         "store.engines",
         "store.client",
         "store.mvcc.values",
@@ -749,7 +751,8 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/apiserver/registry": "all_kinds computed_kinds custom_metrics event_bundles metrics_api reads",
     "cluster/_kubernetes/apiserver/rest": "handlers over_bus request_metrics webhook_client",
     "cluster/_kubernetes/apiserver/rest/streaming": "exec logs port_forward watch",
-    "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read connection encryption health member_monitor",
+    "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read connection encryption health member_monitor "
+    "slow_member",
     "cluster/_own_hosts": "api component face guard host_logging inbox limits rules showing store workload_calls",
     "cluster/_kubernetes/client": "client election events informer rate_limits reflector",
     "cluster/_kubernetes/controllers": "manager plan_executor",
@@ -789,6 +792,7 @@ SHELLS_BY_FOLDER = {
     "nodes/_proxy": "lab_balancer component health packed programmer",
     "store": "member",
     "store/_raftos": "member node package",
+    "store/_slow_disk": "delays",
     "store/client": "admin router",
     "store/engines/etcd": "client compaction router watch",
     "store/engines/eventual": "member replication service",

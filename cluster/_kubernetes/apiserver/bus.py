@@ -188,6 +188,7 @@ class BusHandlers:
             rpc.serve_stream(f"{kind.key.lower()}.watch", partial(self._watch, kind))
 
     async def _serve(self, kind: RequestKind, handler: Handler, message: Request) -> Any:
+        self._require_open_port()
         if _is_balanced(message):
             self._server.rotation.admit()
         if kind.kind not in URGENT_KINDS:
@@ -195,6 +196,11 @@ class BusHandlers:
             if 0 < message.deadline < asyncio.get_running_loop().time():  # its client has given up
                 raise too_many_requests()
         return await self._server.pipeline.serve(BusRequest(self._server, kind, message, handler))
+
+    def _require_open_port(self) -> None:
+        if self._server.has_closed_port:
+            name = self._server.host.name
+            raise StatusError("ServiceUnavailable", f"{name} is shutting down", {"asked": [name]})
 
     async def _ready(self, kind: Kind, call: Call) -> bool:
         await self._server.cacher.ready()
@@ -235,6 +241,7 @@ class BusHandlers:
 
     async def _watch(self, kind: Kind, message: Request, sender: Sender) -> None:
         """Until the reader leaves, or the events that it would need are no longer kept."""
+        self._require_open_port()
         server = self._server
 
         def send_bookmark(events: list[bytes]) -> None:

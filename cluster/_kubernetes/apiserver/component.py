@@ -134,7 +134,9 @@ class Apiserver:
             self._set_up_rbac(storage)
         self._handlers: dict[tuple[str, str], dict[str, VerbHandler]] = {}
         self.shutting_down = False
-        """It takes no new connections any more."""
+        """It has got SIGTERM, and is no longer ready."""
+        self.has_closed_port = False
+        """It refuses new requests on the bus, and only finishes those that it has."""
         self.offload = Offload()
         self.verbs = WriteVerbs(
             host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace), self.offload
@@ -211,14 +213,22 @@ class Apiserver:
         await self.aggregator.run()
 
     async def _terminate(self, request: Request) -> None:
-        """kube-apiserver ends when its requests have ended. Without the store, those wait until their timeout."""
+        """kube-apiserver leaves the endpoints, closes its port, and ends when its requests have ended.
+
+        A watch does not end by itself, and without the store other requests wait until their timeout."""
         self.shutting_down = True
         self._monitor.invalidate()  # its member may have got the same signal
         with suppress(TimeoutError):
             async with asyncio.timeout(self.config.timing.store_read_timeout):
                 await self._leave_endpoints()
-                while self.pipeline.ready.is_set() and not await self.store_health.check():  # noqa: ASYNC110
+                self.has_closed_port = True
+                while await self._has_open_requests():  # noqa: ASYNC110
                     await asyncio.sleep(self.config.timing.balancer_check)
+
+    async def _has_open_requests(self) -> bool:
+        if self.broadcaster and not self.config.timing.is_lenient:
+            return True
+        return self.pipeline.ready.is_set() and not await self.store_health.check()
 
     async def _leave_endpoints(self) -> None:
         if self.config.reconcile_endpoints and self.pipeline.ready.is_set():

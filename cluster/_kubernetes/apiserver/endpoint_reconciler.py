@@ -56,14 +56,15 @@ class EndpointReconciler:
     async def leave(self) -> None:
         """Takes this apiserver out of the endpoints, if the store allows that. Otherwise its lease ends by itself."""
         self._has_left = True
-        with suppress(StatusError):
-            await self._connection.write(partial(self._store.lease_revoke, self._lease), 2 * self._period)
-            await self._publish(await self._live_addresses())
+        with suppress(StatusError, TimeoutError):
+            async with asyncio.timeout(2 * self._period):
+                await self._connection.write(partial(self._store.lease_revoke, self._lease), 2 * self._period)
+                await self._publish(await self._live_addresses())
 
     async def _reconcile(self) -> None:
         addresses = await self._live_addresses()
-        # Kubernetes takes a new lease in each round, and lets the old one end. Renewing costs less, and only a slow disk
-        # shows the difference.
+        # Kubernetes takes a new lease in each round, and lets the old one end. Renewing costs less, and only a slow
+        # disk shows the difference.
         if self._connection.has_slow_disk or self._address not in addresses or not await self._renew():
             await self._register()
             addresses = await self._live_addresses()

@@ -259,6 +259,7 @@ class Elector:
         With `releases` it first tries to free a Lease that it could not renew (client-go: ReleaseOnCancel)."""
         if not await self._lead_once(work, Started()):
             if releases:
+                self._announce("stopped leading")
                 with suppress(StatusError):
                     self.candidate.observe(await self._read(), asyncio.get_running_loop().time())
                     await self._release()
@@ -285,7 +286,7 @@ class Elector:
         await self._acquire()
         record(host, self.candidate.acquisition(subject, host.name, beginning))
         self._note("leader", explained=True)
-        self._announce()
+        self._announce("became leader")
         if await self._while_leading(work):
             await self._release()
             return True
@@ -331,8 +332,8 @@ class Elector:
         # Without jitter, the standby beside the store's leader would win every race for the Lease.
         return left + lag * (1 + self._host.rng.random())
 
-    def _announce(self) -> None:
-        lease, message = self.candidate.observed or {}, f"{self.candidate.identity} became leader"
+    def _announce(self, news: str) -> None:
+        lease, message = self.candidate.observed or {}, f"{self.candidate.identity} {news}"
         source = _EVENT_SOURCES.get(self._name, self._name)
         self._client.event(lease, "Normal", "LeaderElection", message, source=source)
 

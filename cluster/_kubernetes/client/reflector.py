@@ -42,6 +42,7 @@ class Reflector:
         """Whether the last list or watch has failed because no apiserver could serve it."""
         self._is_ahead = False
         """Whether the last list or watch has failed because the store has not reached `revision`."""
+        self._has_store_timed_out = False
         self._went_back = False
         """Whether the coming list is of a restored store, so that the cache's revisions mean nothing any more."""
 
@@ -88,6 +89,8 @@ class Reflector:
         if self.relist and await self._reason_of_failure(self._list):
             if self._is_ahead:
                 return self._begin_anew()
+            if self._has_store_timed_out and not self.revision:
+                return self._failures().after_first_list_timed_out()
             return self._failures().after_failed_list(now())
         started, revision = now(), self.revision
         reason = await self._reason_of_failure(self._watch_until_left_behind)
@@ -107,6 +110,7 @@ class Reflector:
             await step()
         except StatusError as error:
             self._is_unserved = error.reason not in EXPIRED
+            self._has_store_timed_out = error.reason == "Timeout" and bool(error.details.get("storeFailed"))
             self._is_ahead = bool(self.revision and error.details.get("aheadOfStore"))
             if error.reason in EXPIRED:
                 self.client.rpc.host.mark("watch-relisted")

@@ -7,6 +7,8 @@
     Rule 4: a connection outlasts a short silence, since HTTP/2 pings after 30 s and waits 15 s for the answer. A stream
             of the bus breaks sooner, so resuming it stands for TCP's retransmission. A longer silence is an error.
     Rule 5: after any other error the reflector backs off and lists anew.
+    Rule 6: client-go takes its first list from an apiserver's cache, and ours needs the store. So the back-off does not
+            grow when the store has not answered that list in time.
 
 The times are those of the profile `kubernetes`. They shrink with the keep-alive of watches.
 """
@@ -75,6 +77,9 @@ class WatchRetries:
 
     def after_failed_list(self, now: float) -> Retry:
         return Retry(self._back_off(now), relist=True)
+
+    def after_first_list_timed_out(self) -> Retry:
+        return Retry(self._policy.backoff.delay(1), relist=True)
 
     def after_watch(self, attempt: Attempt, now: float) -> Retry:
         second = self._policy.second

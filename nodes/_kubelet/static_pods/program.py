@@ -63,6 +63,7 @@ class Program:
         self._subject = subject_of("Pod", self.pod)
         self._started_at = context.host.clock.now()
         self._process = Process("down", 0)
+        self._observed = asyncio.Event()
         self._facts = ContainerFacts()
         self._prober: Prober | None = None
         self._is_stopping = False
@@ -74,6 +75,8 @@ class Program:
     def observe(self, process: Process) -> None:
         """Takes the state of the process, as each relist finds it."""
         before, self._process = self._process, process
+        self._observed.set()
+        self._observed.clear()
         is_new = process.boot != before.boot
         if before.runs and (is_new or not process.runs):
             self._take_exit(self._earlier_code(_KILLED) if is_new else process.code)
@@ -198,8 +201,8 @@ class Program:
 
     async def _probe(self, action: Mapping[str, Any], timeout: float) -> ProbeResult:
         """Only the apiserver's pages depend on more than that its process runs."""
-        if self._process.state == "paused":
-            await asyncio.sleep(timeout)
+        while self._process.state == "paused":  # it answers when it goes on, unless the prober has given up
+            await self._observed.wait()
         if self._process.state != "running":
             return ProbeResult(False, f"no answer within {timeout:g} s")
         if not self.host.startswith("apiserver-"):
