@@ -231,3 +231,27 @@ def test_why_leads_from_a_mirror_pod_to_the_orderly_shutdown_of_its_master():
             cluster.sleep(2)
         cluster.sleep(5)
         assert cluster.why("pod/kube-system/etcd-master-1").headline.endswith("because master-1 was shut down.")
+
+
+def test_why_says_that_a_back_off_has_outlasted_its_fault():
+    with Cluster.simulated(masters=1, workers=1, timers={"control-plane-restart-delay": 10}) as cluster:
+        with cluster.isolate("scheduler-0"):
+            cluster.sleep(2)
+        cluster.sleep(3)
+        headline = "scheduler-0 is down because scheduler-0 was cut off. That fault ended 3 s ago."
+        assert cluster.why("scheduler-0").headline == headline
+
+
+def test_why_shows_the_last_exit_of_an_apiserver_that_runs_without_its_store():
+    with Cluster.simulated(masters=1, workers=1) as cluster:
+        cluster.kill("store-0")
+        cluster.strike({"restart": "apiserver-0"})
+        cluster.sleep(5)
+        answer = cluster.why("apiserver-0")
+        assert answer.headline == "apiserver-0 runs, but cannot do its work because store-0 was killed."
+        assert {"program-exits", "restart"} <= {step.rule for step in answer.steps}
+
+
+def test_a_shutdown_of_a_master_without_a_kubelet_says_that_nothing_is_ended_first():
+    with Cluster.simulated(masters=3, workers=1, kubelet=PERIODS) as cluster:
+        assert "no kubelet ends the programs first" in repr(cluster.poweroff("master-0", way="graceful"))

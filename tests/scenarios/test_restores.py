@@ -175,3 +175,12 @@ def test_a_restore_without_its_backup_stops_no_member():
 def test_what_cannot_be_restored_is_refused_before_the_run(head, other, words):
     with pytest.raises(UsageError, match=words):
         played(head, "backup: {}", other, "restore: {}")
+
+
+def test_a_raised_revision_hides_no_lost_write_whose_key_was_written_again():
+    head = "cluster: {only: store}\nworkloads: [{type: register, keys: 2}]"
+    run = played(head, "backup: b, at: 1s", "restore: b, at: 3s", "wait: 3s")
+    assert outcomes(run, "lost-writes") == ["violated"]
+    writes = (n for n, each in enumerate(run.operations) if (each.kind, each.outcome) == ("write", "ok"))
+    lost = next(number for number in writes if run.operations[number].start > run.strikes[-1].since - 1)
+    assert Explainer(evidence_of_run(run)).explain(f"op/{lost}").headline.endswith(f"was lost {BECAUSE}")

@@ -135,7 +135,8 @@ class HostCommand:
                 raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
             hosts = await running.session.world.call("hosts")
             found = [await self._resolve(running, t, hosts) for t in targets if t not in of_pods]
-            _warn_of_unprepared_kubelets(running, fields)
+            if fields.get("way"):
+                _warn_of_abrupt_ends(running, [name for names, _ in found for name in names], hosts)
             if lasting and found:
                 await faults.check_can_expire(running.session.world)
             if of_pods:
@@ -319,14 +320,23 @@ _NO_GRACE_PERIOD = (
     "warning: without a shutdownGracePeriod no pod is ended first; a node's kubelet gets one from "
     "`up --kubelet 'shutdownGracePeriod: 30s'`"
 )
+_NO_KUBELET = (
+    "warning: a master without a kubelet ends its programs at once, so the store's leader does not hand over; "
+    "`up --master-nodes` gives the masters kubelets"
+)
 
 
 def _given(fields: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value}
 
 
-def _warn_of_unprepared_kubelets(running: RunningCluster, fields: Mapping[str, Any]) -> None:
-    if fields.get("way") and not shutdown_periods(running.context.spec.kubelet):
+def _warn_of_abrupt_ends(running: RunningCluster, names: Sequence[str], hosts: Mapping[str, Any]) -> None:
+    """`names` are the hosts or machines that are to be shut down in order."""
+    spec = running.context.spec
+    machines = [hosts[name]["machine"] if name in hosts else name for name in names]
+    if not spec.master_nodes and any(machine.startswith("master-") for machine in machines):
+        notice(_NO_KUBELET)
+    if not shutdown_periods(spec.kubelet):
         notice(_NO_GRACE_PERIOD)
 
 

@@ -92,9 +92,10 @@ def awaiting_role(causes: Causes, component: str, work: str, subject: str, at: f
 def host_state(causes: Causes, host: str, at: float) -> State:
     if downtime := next(causes.indexes.processes.downtimes(host, at, at), None):
         text = f"{host} is paused" if downtime.is_pause else f"{host} is down"
-        return State(text, causes.held_down(downtime, at))
+        return State(text, causes.held_down(downtime, at), lasts_at=at)
     if waits := causes.blocked(host, at):
-        return State(f"{host} runs, but cannot do its work", waits=waits)
+        restarts = [causes.started(host, at)] if causes.indexes.processes.last_end(host, at) else []
+        return State(f"{host} runs, but cannot do its work", waits=waits, consequences=restarts)
     if decided := causes.indexes.own.last_of_host(host, at):
         return decision_state(causes, decided)
     latest = next(causes.indexes.processes.downtimes(host, -math.inf, at), None)

@@ -61,7 +61,7 @@ async def _kubelet(session: Session, pod: Object) -> str:
 @click.argument("pod", required=False, metavar="POD")
 @click.option("-c", "--container", default="", help="Name of the container.  [default: the first]")
 @click.option("-f", "--follow", is_flag=True, help="Go on printing until the container ends.")
-@click.option("-p", "--previous", is_flag=True, help="Print the log from before the last restart.")
+@click.option("-p", "--previous", is_flag=True, help="Print the log from before the container's last restart.")
 @click.option("--tail", type=click.IntRange(min=-1), default=-1, help="Number of last lines to print; -1 for all.")
 @click.option("-l", "--selector", "labels", default="", help="Print the logs of all pods with these labels.")
 @click.option("--prefix", is_flag=True, help="Begin each line with the name of its pod.")
@@ -91,6 +91,10 @@ def logs_command(pod: str | None, namespace: str, cluster: str, **flags: Any) ->
     for name in ("kind", "peer", "run", "bodies"):
         if flags[name] and not flags["journal"]:
             raise UsageError("is for a journal", place=f"--{name}", remedy="add --journal")
+    for name in ("previous", "container"):
+        if flags[name] and (flags["component"] or flags["journal"]):
+            remedy = "leave it out; a component has one log for all its boots, and --since shortens that"
+            raise UsageError("is for the log of a pod", place=f"--{name}", remedy=remedy)
     flags["since"] = parse_duration(flags["since"], place="--since") if flags["since"] else None
     if flags["run"]:  # a replay has an event loop of its own
         return print_journal_of_run(Path(flags["run"]), flags)

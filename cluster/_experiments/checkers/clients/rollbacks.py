@@ -1,4 +1,4 @@
-"""Finds the acknowledged writes that Capstan's store has lost by going back to an earlier revision.
+"""Finds the acknowledged writes that Capstan's store has lost by a restore, or by going back to an earlier revision.
 
 Their keys may have been written again since, so that no final value shows the loss.
 """
@@ -9,6 +9,7 @@ import math
 
 from cluster._base.config import OWN_KEY_SPACE
 from cluster._experiments.history.record import Operation
+from cluster._experiments.history.restores import Restores
 from cluster._experiments.history.run import Run
 
 WITHOUT_ONE_REVISION = ("eventual", "raftos")
@@ -31,6 +32,16 @@ def rolled_back(run: Run) -> dict[int, str]:
                 kept, witness = later.revision - 1, later
         if write.revision > kept:
             proof = f"the {witness.sentence()} got {witness.revision}" if witness else f"the store ended at {kept}"
+            found[number] = f"the {write.sentence()} was acknowledged at revision {write.revision}, but later {proof}"
+    return _lost_by_restores(run, writes) | found
+
+
+def _lost_by_restores(run: Run, writes: list[tuple[int, Operation]]) -> dict[int, str]:
+    """A restore that raises the revision leaves no trace in the revisions of later writes."""
+    restores, found = Restores.among(run.strikes), {}
+    for number, write in writes if restores.all else ():
+        if restore := restores.loser_of(write.end, write.revision, math.inf):
+            proof = f"the store was restored to {restore.revisions.backup}"
             found[number] = f"the {write.sentence()} was acknowledged at revision {write.revision}, but later {proof}"
     return found
 

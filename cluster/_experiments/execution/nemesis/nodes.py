@@ -36,7 +36,11 @@ def is_graceful(act: ActionContext) -> bool:
 
 
 def shutdown_name(act: ActionContext, verb: str, machines: Sequence[str]) -> str:
-    """Says so if the kubelets have Kubernetes' default, with which they end no pod before a shutdown."""
+    """Says so if the kubelets have Kubernetes' default, with which they end no pod before a shutdown.
+
+    It also says so if a master has no kubelet to end its programs."""
+    if any(machine.startswith("master-") and not is_node(act, machine) for machine in machines):
+        return f"{verb} {act.listed(machines)}, where no kubelet ends the programs first"
     is_unprepared = any(is_node(act, machine) for machine in machines) and not _longest_delay(act)
     return f"{verb} {act.listed(machines)}" + (f" without a {WHOLE}" if is_unprepared else "")
 

@@ -69,6 +69,8 @@ def test_hosts_and_kinds_are_chosen(layout, capsys, words, shown):
         ("--journal --peer stor", "there is no journal of 'stor'; one of: store-0"),
         ("--journal --bodies", "add --follow"),
         ("--component store-0 --kind raft.*", "add --journal"),
+        ("--component store-0 --previous", "one log for all its boots"),
+        ("--journal -c web", "is for the log of a pod"),
         ("--journal --run nowhere", "there is no run here"),
         ("--journal --run nowhere -f", "does not go on"),
     ],
