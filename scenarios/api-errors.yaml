@@ -28,6 +28,7 @@ timeline:
 - wait: 4s
 - setImage: {object: deployment/web, image: "nginx:1.28"}
 - wait: 6s
+- await: operations unknown >= 3
 - await: deployment web is rolled out
   within: 60s
 - await: pods app=web count = 10

@@ -30,4 +30,4 @@ timeline:
 - say: The latest write has won, and those of the other side are lost. This store has stayed available, and was not consistent. During a cut, no store can be both. That is the CAP theorem.
 checks:
 - converged
-- faults-hit
+- faults-hit: {atLeast: 8}

@@ -31,4 +31,4 @@ timeline:
 checks:
 - one-leader-per-term
 - converged
-- faults-hit
+- faults-hit: {atLeast: 30}

@@ -8,6 +8,7 @@ know about their application, without the checkers' own idea of an application o
 import math
 
 from cluster._experiments.report.summary import summary
+from cluster._kubernetes.api.views import pod_ready
 from tests.cluster.experiments.report.test_brief import checked_brief
 from tests.scenarios.mutants.experiments import OWN_PODS
 
@@ -88,16 +89,32 @@ def _end(operation):
 
 
 def _times_of_harm(run):
-    """Yields the times in which a pod of the application was struck, cut off, without power or deleted."""
+    """Yields the times in which a pod of the application was struck, cut off, without power or deleted.
+
+    A pod that has lost its readiness, as with its node, is out of its Services and so counts too."""
     start, _ = run.meta.phases["timeline"]
     pods = [event for event in run.events if event.kind == "Pod" and _name(event.object).startswith(OWN_PODS)]
     yield from ((event.time, math.inf) for event in pods if event.type == "DELETED" and event.time >= start)
+    yield from _times_without_readiness(pods, start)
     for fault in run.strikes:
         if _harms(run, fault, OWN_PODS):
             if any(effect.lingers for effect in fault.effects) or fault.until is None:
                 yield fault.since, math.inf
             elif fault.until - fault.since >= 0.1:
                 yield fault.since, fault.until
+
+
+def _times_without_readiness(pods, start):
+    ready, since = set(), {}
+    for event in pods:
+        name = _name(event.object)
+        if pod_ready(event.object):
+            ready.add(name)
+            if name in since:
+                yield since.pop(name), event.time
+        elif name in ready and event.time >= start:
+            since.setdefault(name, event.time)
+    yield from ((time, math.inf) for time in since.values())
 
 
 def _name(pod):
