@@ -224,6 +224,8 @@ class Timing:
     """Whether the components forgive what Kubernetes' own do not (docs/reference/differences.md)."""
     is_lease_set: bool = False
     """Whether the user has set a timer of leader election (timers.py). Nothing lengthens or replaces the three then."""
+    crash_backoff_reset: float = 600.0
+    """A container that has run for so long begins its back-off anew, whatever `crash_backoff_max` is."""
 
     @property
     def is_aligned(self) -> bool:
@@ -673,7 +675,7 @@ _LATER_TIMES = (
     *("store_watch_retry", "store_reconnect_start", "store_reconnect_max"),
     *("balancer_check", "endpoint_reconcile", "kubelet_dial_timeout"),
     *("runtime_grace", "runtime_request_timeout", "pleg_threshold", "control_plane_probe", "is_lenient"),
-    *("control_plane_restart", "store_dial_timeout", "apiserver_start_timeout"),
+    *("control_plane_restart", "store_dial_timeout", "apiserver_start_timeout", "crash_backoff_reset"),
     *("manager_qps", "manager_burst", "scheduler_qps", "scheduler_burst", "kubelet_qps", "kubelet_burst"),
 )
 """Older clusters have not stored these. With the defaults, a fast one would lose nodes while it waits for its store."""

@@ -88,7 +88,8 @@ def _check_rates(given: Timers, without: Collection[str]) -> None:
             raise UsageError(f"{programs[0]}-{flag} has no effect without that program", remedy="leave it out")
         is_lifted = all(given.get(f"{program}-{timers.QPS}") == OFF for program in running)
         if flag == timers.BURST and running and is_lifted:
-            raise UsageError(f"{flag} has no effect while {timers.QPS} lifts the limit", remedy="leave one of them out")
+            text = f"the {flag} of the {running[0]} has no effect while its {timers.QPS} of -1 lifts the limit"
+            raise UsageError(text, remedy="leave one of them out")
 
 
 def _with_store_options(given: Timers, timing: Timing, options: Mapping[str, Any]) -> Timing:

@@ -116,6 +116,9 @@ _PODS = {
     _LONGEST_RESTART: Timer(
         "crash_backoff_max", "The longest such back-off. It shortens the first one too, unless you set that.", "kubelet"
     ),
+    "container-restart-reset-period": Timer(
+        "crash_backoff_reset", "After a container has run for this long, its back-off begins anew."
+    ),
     "runtime-grace-period": Timer("runtime_grace", "A node is not ready after this long without its runtime."),
     "runtime-request-timeout": Timer(
         "runtime_request_timeout", "A kubelet waits this long for its runtime.", "kubelet"

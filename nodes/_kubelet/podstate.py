@@ -43,17 +43,18 @@ class BackoffRules:
     crash: Backoff
     settle: Backoff
     retry: float = 0.0
+    reset: float = 600.0
 
     @classmethod
     def of(cls, timing: Timing) -> BackoffRules:
         crash = Backoff(timing.crash_backoff_start, timing.crash_backoff_max)
         settle = Backoff(min(timing.pod_sync, crash.first), max(timing.pod_sync, crash.first))
-        return cls(crash, settle, timing.pod_sync_retry)
+        return cls(crash, settle, timing.pod_sync_retry, timing.crash_backoff_reset)
 
     def without_backoff(self) -> BackoffRules:
         """Keeps a short wait, so that a container which ends at once does not occupy a whole core."""
         wait = self.crash.first / 4
-        return BackoffRules(Backoff(wait, wait), self.settle)
+        return BackoffRules(Backoff(wait, wait), self.settle, reset=2 * wait)
 
     def until_restart(self, streak: int, facts: ContainerFacts) -> float:
         """Returns the seconds from a container's end to its next start."""
@@ -66,9 +67,9 @@ class BackoffRules:
         return math.ceil(delay / self.retry) * self.retry
 
     def restarts_in_a_row(self, before: int, ran: float) -> int:
-        """Of a container that was restarted so often `before` and then ran for `ran` seconds. A run of twice the
-        longest wait (Kubernetes: 10 minutes) forgets the past."""
-        return 0 if ran >= 2 * self.crash.longest else before
+        """Of a container that was restarted so often `before` and then ran for `ran` seconds. A run of `reset`
+        seconds forgets the past, whatever the longest wait is."""
+        return 0 if ran >= self.reset else before
 
 
 @dataclass(frozen=True, slots=True)

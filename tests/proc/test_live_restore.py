@@ -10,6 +10,7 @@ from cluster._world.proc import disk_swap
 from cluster._world.proc.launch import take_folder
 from cluster._world.proc.layout import Layout
 from tests.proc.harness import SMALL, Shell, until
+from tests.proc.test_simulated_cluster import kubectl
 from tests.subnets import SUBNET
 
 MEMBERS = ("store-0", "store-1", "store-2")
@@ -59,10 +60,16 @@ def test_a_cluster_that_is_up_is_restored_and_can_get_its_data_back(tmp_path, wo
         shell.run("store", "restore", kept / "backup")
         until(lambda: listed(shell) == {"early", "late"})
         assert "is in the store again, after it was lost" in shell.run("why", "configmap/late")
+        if world == "sim":
+            replays = shell.data("why", "configmap/late", "--verify")["replays"]
+            assert {each["verdict"] for each in replays} == {"undecided"}
 
         assert "the revision has gone back" in shell.run("store", "restore", "saved", "--bump-revision", "0")
         shell.shows("NotFound", "get", "configmap", "late")
         assert listed(shell) == {"early", "late"}, "the apiserver's cache is ahead of the store"
+        if world == "sim":
+            shell.run("time", "run")
+        assert "NotFound" in kubectl(shell, "get", "configmap", "late").stderr
 
         if world == "proc":
             shell.run("down")

@@ -135,15 +135,14 @@ class HostCommand:
                 raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
             hosts = await running.session.world.call("hosts")
             found = [await self._resolve(running, t, hosts) for t in targets if t not in of_pods]
-            if fields.get("way"):
-                _warn_of_abrupt_ends(running, [name for names, _ in found for name in names], hosts)
+            notes = {name: text for names, text in found for name in names}
+            _warn_of_abrupt_ends(running, fields, list(notes), hosts)
             if lasting and found:
                 await faults.check_can_expire(running.session.world)
             if of_pods:
                 await self._act_on_pods(
                     running, of_pods, {**more, **({"containers": containers} if containers else {})}
                 )
-            notes = {name: text for names, text in found for name in names}
             if notes and self._spec.reversible:
                 await self._begin_fault(running, notes, hosts, more)
             elif notes:
@@ -330,8 +329,12 @@ def _given(fields: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value}
 
 
-def _warn_of_abrupt_ends(running: RunningCluster, names: Sequence[str], hosts: Mapping[str, Any]) -> None:
-    """`names` are the hosts or machines that are to be shut down in order."""
+def _warn_of_abrupt_ends(
+    running: RunningCluster, fields: Mapping[str, Any], names: Sequence[str], hosts: Mapping[str, Any]
+) -> None:
+    """Warns if these hosts or machines are to be shut down in order, and no kubelet will see to that."""
+    if not fields.get("way"):
+        return
     spec = running.context.spec
     machines = [hosts[name]["machine"] if name in hosts else name for name in names]
     if not spec.master_nodes and any(machine.startswith("master-") for machine in machines):

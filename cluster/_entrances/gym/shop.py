@@ -19,6 +19,7 @@ TIMING = Timing(
     default_toleration=60.0,
     crash_backoff_start=2.0,
     crash_backoff_max=10.0,
+    crash_backoff_reset=20.0,
     queue_backoff_max=5.0,
 )
 """Kubernetes' elections, so that a busy machine adds no incidents of its own; but symptoms and remedies show sooner."""

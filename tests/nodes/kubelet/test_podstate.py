@@ -8,8 +8,9 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
+from cluster._base.config import Timing
 from nodes._kubelet.observed_state import Instant, PodFacts, PodFailure, recover_facts
-from nodes._kubelet.podstate import TERMINAL, ReportBackoff
+from nodes._kubelet.podstate import TERMINAL, BackoffRules, ReportBackoff
 from nodes._kubelet.probes import Health
 from nodes._runtime.interface import Container, ContainerKey
 from tests.examples import examples
@@ -40,6 +41,11 @@ def test_pending_until_every_container_has_started() -> None:
 def test_ten_minutes_without_problems_reset_the_crash_backoff() -> None:
     assert RULES.restarts_in_a_row(7, 599.9) == 7
     assert RULES.restarts_in_a_row(7, 600.0) == 0
+
+
+def test_a_short_longest_back_off_does_not_shorten_the_run_that_resets_it() -> None:
+    rules = BackoffRules.of(Timing(crash_backoff_start=2.0, crash_backoff_max=2.0))
+    assert (rules.restarts_in_a_row(7, 599.9), rules.restarts_in_a_row(7, 600.0)) == (7, 0)
 
 
 def test_nothing_starts_without_an_address() -> None:

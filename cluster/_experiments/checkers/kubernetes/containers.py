@@ -334,12 +334,13 @@ def check_crash_backoff(run: Run, _: Options) -> Finding:
     violations, names = ViolationCollector("crash-backoff"), _names(run)
     first = float(run.meta.timing.get("crash_backoff_start", 10.0))
     longest = float(run.meta.timing.get("crash_backoff_max", 300.0))
+    reset = float(run.meta.timing.get("crash_backoff_reset", 2 * longest))
     # A kubelet keeps the back-offs in its memory, and lists the containers when it starts.
     starts = [(time, run.meta.machines.get(host, host)) for time, host, _, _ in journal_events(run, "containers")]
     forgiven: dict[tuple[str, str], int] = {}
     for before, after in _restarts(run):
         forgotten = any(machine == after.node and before.since <= time <= after.since for time, machine in starts)
-        if forgotten or before.until - before.since >= 2 * longest:
+        if forgotten or before.until - before.since >= reset:
             forgiven[after.uid, after.name] = before.attempt
         in_a_row = after.attempt - forgiven.get((after.uid, after.name), 0)
         if in_a_row < 2:

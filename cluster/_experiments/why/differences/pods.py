@@ -29,6 +29,7 @@ from cluster._kubernetes.api.core.volume_views import claims_of, uses_claim
 from cluster._kubernetes.api.pod_health import container_statuses
 from cluster._world.cpu.shortage import SHORT
 
+_TAINTS_OF_READINESS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _MAX_GROUPS = 8
 """Pods that look alike form a group, and one of each of the largest groups is examined."""
 _WANTS, _UNREADY = "a ready pod", "one that is not ready"
@@ -91,6 +92,8 @@ def _coming_eviction(inquiry: Inquiry, pod: Object) -> Comparison | None:
     left = wait.time + seconds - inquiry.at
     if left < 0 or views.eviction_delay(views.taints(node), views.tolerations(pod)) is None:
         return None
+    if key in _TAINTS_OF_READINESS and views.node_ready(node):
+        return None  # the node controller is about to remove it
     place = place_of(inquiry, pod)
     text = f"{meta.name_of(node)} has the taint {key}:NoExecute, which {place} tolerates only for {seconds:g} s"
     root = root_at(inquiry, Place(node), "spec.taints", text, subject(place.owner), "request")

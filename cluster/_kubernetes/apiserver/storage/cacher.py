@@ -59,6 +59,7 @@ class Cacher:
         self._host = host
         self._storage = storage
         self._cache = cache
+        storage.cached_revision = lambda: cache.revision
         self._broadcaster = broadcaster
         self._timeout = timeout
         self._trace = trace
@@ -217,6 +218,8 @@ class Cacher:
 
     async def _is_fresh(self, timeout: float) -> bool:
         revision = await self._storage.revision(timeout)
+        if self._storage.is_behind_cache:
+            return False  # it has missed a restore, and stays wrong when the store has passed it
         if self._cache.revision >= revision:
             return True
         try:
@@ -238,6 +241,7 @@ class Cacher:
             await asyncio.sleep(next(delays))
         self._withheld_batches.clear()
         self._cache.reset(revision, objects)
+        self._storage.is_behind_cache = False
         if self.reinitializing:
             self._reinitializing_since = None
             # The apiserver's own controllers still watch, and have to look at what has changed meanwhile.

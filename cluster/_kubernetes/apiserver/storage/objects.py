@@ -81,6 +81,9 @@ class ObjectStorage:
         self._unpack_event = unpack_shared or unpack
         self.connection = connection or StoreConnection(Timing())
         self.encryption_keys = encryption_keys
+        self.cached_revision: Callable[[], int] = lambda: 0
+        self.is_behind_cache = False
+        """Whether the store has answered with an earlier revision than the cache had before, as after a restore."""
         self._sent: dict[bytes, tuple[bytes, StoreEvent]] = {}
         self._sent_bytes = 0
 
@@ -110,7 +113,10 @@ class ObjectStorage:
 
     async def revision(self, timeout: float) -> int:
         """The store's newest revision, linearizable."""
-        return await self.connection.read(self.store.revision, timeout)
+        cached = self.cached_revision()
+        revision = await self.connection.read(self.store.revision, timeout)
+        self.is_behind_cache |= revision < cached
+        return revision
 
     async def wait_for_quorum(self, timeout: float) -> None:
         """Waits and fails as a read does, but costs nothing while the store is answering other requests."""
@@ -138,7 +144,9 @@ class ObjectStorage:
             compares.append(Compare(at, "mod", "=", charge.expected))
             success.append(Put(at, self._encoded(KINDS["ResourceQuota"], at, charge.obj)))
             failure.append(Range(at, keys_only=True))
+        cached = self.cached_revision()
         result = await self.connection.write(partial(self.store.txn, compares, success, failure), timeout)
+        self.is_behind_cache |= result.revision < cached
         if result.succeeded:
             return WriteResult(result.revision)
         found = [response for response in result.responses if isinstance(response, RangeResult)]

@@ -61,8 +61,6 @@ class RunRecording:
 
     def replay(self, first: int, omission: Omission, questions: Sequence[Question]) -> Replayed:
         end = end_for(questions, self._meta.seconds)
-        if any(getattr(each, "action", "") == "restore" and each.time <= end for each in self.inputs.all):
-            raise Undecided("a replay cannot repeat the run's restore of the store")
         if any(getattr(self.inputs.all[number], "entry", True) is None for number in omission.left_out):
             raise Undecided("a replay of a run cannot leave out one of its choices")
         inputs = [each for each in omission.applied_to(self.inputs.all) if self._is_of_timeline(each)]

@@ -75,10 +75,14 @@ class Verifier:
         self._answer = answer
         self._question = question
         self._original = original
-        self._inputs = oracle.inputs_until(evidence.now if question.client else question.at)
+        self._until = evidence.now if question.client else question.at
+        self._inputs = oracle.inputs_until(self._until)
 
     def verified(self) -> Answer:
         """Returns the answer with its replays, and with the roots that these leave."""
+        if any(restore.since <= self._until for restore in self._evidence.restores.all):
+            reason = "a replay cannot repeat the run's restore of the store"
+            return replace(self._answer, replays=tuple(_undecided(root, reason) for root in roots_of(self._answer)))
         replays = self.of_roots()
         has_failed = any(replay.verdict == "withdrawn" for replay in replays)
         needs_cause = bool(self._answer.differences or self._answer.faults)

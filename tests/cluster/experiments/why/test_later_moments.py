@@ -208,3 +208,15 @@ def test_a_host_that_cannot_work_is_among_the_suggested_questions(tmp_path):
     )
     found = suggestions(evidence_of_run(simulate(files.load(path), 0)), at=9)
     assert [each.headline.partition(" ")[2][:28] for each in found] == ["runs, but cannot do its work"]
+
+
+def test_no_eviction_is_announced_for_a_node_that_is_ready_again():
+    with small(workers=2, profile="kubernetes") as cluster:
+        cluster.apply(web(2))
+        cluster.wait("deployment web ready = 2")
+        with cluster.kill("kubelet-1"):
+            cluster.sleep(90)
+        cluster.sleep(1.5)
+        assert [taint["effect"] for taint in cluster.get("node", "worker-1")["spec"]["taints"]] == ["NoExecute"]
+        assert "2 of 2 pods ready" in cluster.why("deployment/web").headline
+        assert "evicted" not in cluster.why("deployment/web").headline
