@@ -12,7 +12,7 @@ from contextlib import suppress
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta, views
-from cluster._world.decisions.values import Decision, Earlier, Started, record, saw
+from cluster._world.decisions.values import Decision, Earlier, Silence, Started, record, saw
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.node_lease import ATTEMPTS, NodeLease, heartbeat_backoff, sleep_between_heartbeats
 from nodes._kubelet.nodestatus import (
@@ -27,6 +27,7 @@ from nodes._kubelet.nodestatus import (
     transition_events,
 )
 from nodes._kubelet.observed_state import Object
+from nodes._kubelet.runtime_health import trouble_after
 
 HEARTBEAT = 30
 """After so many intervals an unchanged status is written all the same."""
@@ -52,16 +53,26 @@ class NodeAgent:
         self._registered = asyncio.Event()
         self._unanswered: Decision | None = None
         self._reporting = asyncio.Lock()
+        self._stood_still = 0.0
+        """The seconds by which the report under way is late, as after a pause of this process."""
 
     async def run(self) -> None:
         """Register, then report for ever."""
         async with asyncio.TaskGroup() as group:
             group.create_task(NodeLease(self._context, self._client, self.wait_registered).run())
             await self._register()
-            timing = self._context.config.timing
             while True:
-                await sleep_between_heartbeats(timing.node_status_update, self._context.host.rng, timing.is_aligned)
-                await self._report()
+                await self._report_periodically()
+
+    async def _report_periodically(self) -> None:
+        """After a pause, Kubernetes' report races with the check of the runtime. It mostly wins, and so finds the
+        runtime's last answer too old."""
+        timing, host = self._context.config.timing, self._context.host
+        due = host.clock.monotonic() + timing.node_status_update
+        await sleep_between_heartbeats(timing.node_status_update, host.rng, timing.is_aligned)
+        self._stood_still = 0.0 if timing.is_lenient else host.clock.monotonic() - due
+        await self._report()
+        self._stood_still = 0.0
 
     def report_now(self) -> None:
         self._context.spawn(self._report())
@@ -161,6 +172,8 @@ class NodeAgent:
         subject, because = f"Node/{self._name}", self._context.runtime_health.causes
         if self._context.is_shutting_down:
             because = (Earlier("", subject, "node-shutdown"),)
+        elif not because:
+            because = (Silence(self._context.host.name, "*", round(self._stood_still, 3)),)
         return Decision(subject, "node-not-ready", {"message": trouble}, because)
 
     async def _carry_out(self, decision: Decision, write: Awaitable[Object]) -> Object:
@@ -177,7 +190,9 @@ class NodeAgent:
 
     def _machine(self) -> Machine:
         context, health = self._context, self._context.runtime_health
-        trouble = "node is shutting down" if context.is_shutting_down else health.trouble()
+        trouble = health.trouble() or trouble_after(self._stood_still, context.config.timing)
+        if context.is_shutting_down:
+            trouble = "node is shutting down"
         images, pressure = [*context.runtime.images()], [*context.pressure.conditions]
         return Machine(self._boot_id, images, trouble, pressure, has_runtime=health.fault is None)
 

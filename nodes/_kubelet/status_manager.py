@@ -139,6 +139,9 @@ class StatusManager:
     async def _patch(self) -> None:
         """Writes the status, or else learns of a newer version of the pod."""
         client, revision = self._context.client, self._revision
+        if client.failures.is_failing and not self._context.config.timing.is_lenient:
+            # Kubernetes reads the pod before each write. That shows only when a slow store takes writes, and no reads.
+            await client.get("Pod", self._name, self._namespace)
         status = _merged(self._status, self._written)
         # Without the version, a kubelet that was cut off would erase the conditions that it has not seen yet.
         patch = {"metadata": {"uid": self._uid, "resourceVersion": str(revision)}, "status": status}

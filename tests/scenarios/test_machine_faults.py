@@ -313,3 +313,19 @@ def test_adding_a_member_while_another_is_down_warns_that_etcd_refuses_it(capsys
         getattr(cluster, fault)(follower)
         cluster.add_member()
         assert f"etcd would refuse a new member while it cannot reach {follower}" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seconds", "states"), [(20, ["True", "True"]), (110, ["False", "True"])])
+def test_a_kubelet_that_wakes_from_a_long_pause_reports_its_runtime_as_down_once(seconds, states):
+    """Kubernetes 1.34.3 did so in three of five runs, 0.1 s after the pause, and was ready again 10 s later."""
+    with Cluster.simulated(masters=1, workers=2, profile="kubernetes") as cluster:
+        with cluster.pause("kubelet-0"):
+            cluster.sleep(seconds)
+        cluster.sleep(1)
+        first, headline = readiness(cluster), cluster.why("node/worker-0").headline
+        cluster.sleep(11)
+        assert [first["status"], readiness(cluster)["status"]] == states
+        if first["status"] == "False":
+            assert first["message"] == "container runtime is down"
+            assert "kubelet-0 was paused" in headline

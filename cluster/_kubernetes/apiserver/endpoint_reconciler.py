@@ -58,6 +58,8 @@ class EndpointReconciler:
         self._has_left = True
         with suppress(StatusError, TimeoutError):
             async with asyncio.timeout(2 * self._period):
+                if self._connection.has_slow_disk:
+                    await self._live_addresses()  # Kubernetes reads its key before it deletes it
                 await self._connection.write(partial(self._store.lease_revoke, self._lease), 2 * self._period)
                 await self._publish(await self._live_addresses())
 
