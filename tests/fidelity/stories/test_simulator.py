@@ -38,6 +38,14 @@ def test_the_drawn_faults_meet_the_bars(kept):
     assert section.report("sim", results_of(draw(kept, 20), kept))
 
 
+@pytest.mark.soak
+def test_the_faults_of_seed_11_agree_where_two_real_runs_do():
+    kept = section.load(section.file_of(RELEASE, 11))
+    runs = ((each.name, recording_of(in_the_simulator(each)), kept[each.name]) for each in draw(11, 12))
+    agreeing, total, _ = section.totals([section.judged_on_common_ground(*run) for run in runs])
+    assert agreeing >= section.COMMON_BAR * total
+
+
 @pytest.mark.slow
 def test_slow_disks_fail_writes_serve_reads_and_fail_the_liveness_probes():
     story = next(each for each in WRITTEN if each.name == "slow_disks")

@@ -100,7 +100,7 @@ checks: [proxies-follow, policies-follow, deletion-announced, finalizers-held]
     "watches": """
 cluster: {masters: 3, workers: 0, dns: false, journal: events}
 workload: {type: objects}
-timeline: [wait: 2s, {kill: apiserver-0, for: 1s}, wait: 2s]
+timeline: [wait: 1s, {pause: apiserver-0, for: 2s}, wait: 3s]
 duration: 4s
 checks: [watch-tells-all, observer-never-goes-back]
 """,
