@@ -67,8 +67,9 @@ class BackoffRules:
         return math.ceil(delay / self.retry) * self.retry
 
     def restarts_in_a_row(self, before: int, ran: float) -> int:
-        """Of a container that was restarted so often `before` and then ran for `ran` seconds. A run of `reset`
-        seconds forgets the past, whatever the longest wait is."""
+        """Returns the restarts that count for a container that had so many `before`, and then ran for `ran` seconds.
+
+        A run of `reset` seconds forgets the past, whatever the longest wait is."""
         return 0 if ran >= self.reset else before
 
 

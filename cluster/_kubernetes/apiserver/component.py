@@ -99,7 +99,7 @@ class Apiserver:
         self._monitor = MemberMonitor(host, store, config.prefer if config.stacked else "", timing, failures)
         on_full = partial(record, host, Decision(QUOTA, STORE_FULL, waits=True))
         on_room = partial(record, host, Decision(QUOTA, STORE_HAS_ROOM))
-        slow_member = SlowMember(self.rpc, store, self._monitor.watched, timing.store_read_timeout)
+        slow_member = SlowMember(self.rpc, store, self._monitor.serving_member, timing.store_read_timeout)
         connection = StoreConnection(timing, self._monitor, on_full, on_room, slow_member)
         storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection, host.unpack_shared)
         self._reencryption = Reencryption(storage, timing.request_timeout)
@@ -134,9 +134,9 @@ class Apiserver:
             self._set_up_rbac(storage)
         self._handlers: dict[tuple[str, str], dict[str, VerbHandler]] = {}
         self.shutting_down = False
-        """It has got SIGTERM, and is no longer ready."""
+        """An apiserver that has got SIGTERM is no longer ready."""
         self.has_closed_port = False
-        """It refuses new requests on the bus, and only finishes those that it has."""
+        """With a closed port, the apiserver refuses new requests on the bus, and only finishes those that it has."""
         self.offload = Offload()
         self.verbs = WriteVerbs(
             host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace), self.offload
@@ -226,7 +226,7 @@ class Apiserver:
                     await asyncio.sleep(self.config.timing.balancer_check)
 
     async def _has_open_requests(self) -> bool:
-        if self.broadcaster and not self.config.timing.is_lenient:
+        if self.broadcaster.has_clients() and not self.config.timing.is_lenient:
             return True
         return self.pipeline.ready.is_set() and not await self.store_health.check()
 

@@ -126,6 +126,10 @@ class WatchBroadcaster:
     def __len__(self) -> int:
         return sum(map(len, self._by_user.values()))
 
+    def has_clients(self) -> bool:
+        """Returns whether a watch is open besides those of the apiserver's own controllers, which have no user."""
+        return any(self._by_user)
+
     def add(self, watcher: CacheWatcher) -> None:
         self._watchers(watcher.kind).add(watcher)
         self._by_user.setdefault(watcher.user, {})[watcher] = None

@@ -75,6 +75,10 @@ class MemberMonitor:
         members = self._store.members
         return self._own if len(members) > 1 and self._own in members else ""
 
+    def serving_member(self) -> Address:
+        """Returns the member that `has_slow_disk` is about."""
+        return self.required or self._store.members[0]
+
     def is_at_least(self, state: MemberState) -> bool:
         if not self.required:
             return True
@@ -163,7 +167,7 @@ class MemberMonitor:
 
     async def _ask_about_disk(self) -> None:
         try:
-            status = await self._store.status(self._store.members[0], timeout=self._timing.store_health_timeout)
+            status = await self._store.status(self.serving_member(), timeout=self._timing.store_health_timeout)
         except StatusError:
             self.has_slow_disk = False
         else:

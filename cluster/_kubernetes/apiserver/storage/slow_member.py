@@ -22,9 +22,9 @@ T = TypeVar("T")
 
 
 class SlowMember:
-    """Each step may take `longest` seconds, also after the caller has given up."""
+    """Waits for the member that `member` names. Each step may take `longest` seconds, also without a caller."""
 
-    def __init__(self, rpc: Rpc, store: KeySpace, member: Address, longest: float) -> None:
+    def __init__(self, rpc: Rpc, store: KeySpace, member: Callable[[], Address], longest: float) -> None:
         self._rpc = rpc
         self._store = store
         self._member = member
@@ -53,16 +53,16 @@ class SlowMember:
         return await self._await_until(write, asyncio.get_running_loop().time() + timeout)
 
     async def _confirm_read_index(self, timeout: float) -> None:
-        await self._rpc.call(self._member, FORWARD, [], timeout=timeout)
+        await self._rpc.call(self._member(), FORWARD, [], timeout=timeout)
         revision = await self._store.revision(timeout=timeout)
-        await self._rpc.call(self._member, READABLE, [revision], timeout=timeout)
+        await self._rpc.call(self._member(), READABLE, [revision], timeout=timeout)
 
     async def _write(self, request: Callable[..., Awaitable[T]]) -> T:
-        await self._rpc.call(self._member, FORWARD, [], timeout=self._longest)
+        await self._rpc.call(self._member(), FORWARD, [], timeout=self._longest)
         answer = await request(timeout=self._longest)
         revision = answer.revision if isinstance(answer, TxnResult) else 0
         try:
-            await self._rpc.call(self._member, READABLE, [revision], timeout=self._longest)
+            await self._rpc.call(self._member(), READABLE, [revision], timeout=self._longest)
         except StatusError as error:  # a refusal would say that the write was not applied
             raise StatusError("Timeout", error.message, definite=False) from None
         return answer
@@ -70,11 +70,11 @@ class SlowMember:
     async def _await_until(self, task: asyncio.Task[T], deadline: float) -> T:
         await asyncio.wait((task,), timeout=deadline - asyncio.get_running_loop().time())
         if not task.done():
-            raise StatusError("Timeout", f"{self._member} waits for its disk", definite=False)
+            raise StatusError("Timeout", f"{self._member()} waits for its disk", definite=False)
         return task.result()
 
 
 def _retrieve_error(task: asyncio.Task[Any]) -> None:
-    """Its caller may have given up, and asyncio reports each error that was never looked at."""
+    """Marks the error of a task as seen. Its caller may have given up, and asyncio would then report it."""
     if not task.cancelled():
         task.exception()
