@@ -223,6 +223,9 @@ def test_progress_never_runs_ahead_of_events(single: EtcdServers) -> None:
             await store.put(b"in/k", b"%d" % i)
             last = (await store.put(b"out/k", b"%d" % i)).revision
         await eventually(lambda: bool(told) and told[-1][0] >= last, within=PATIENCE, what="the last revision")
+        # A watch that begins late gets all of these in one batch, so only a further write is sure to come alone.
+        alone = (await store.put(b"out/k", b"alone")).revision
+        await eventually(lambda: told[-1] == (alone, 0), within=PATIENCE, what="the write elsewhere")
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
         assert [e.kv.value for e in events] == [b"%d" % i for i in range(60)]
