@@ -43,7 +43,7 @@ class DiskDelays:
         self._publish = publish
         self._loop = asyncio.get_running_loop()
         self._durations = deque((0.0, 0.0), maxlen=2)
-        """Those of the last two syncs. The shorter one counts, since one stall says nothing about the next sync."""
+        """The shorter of the last two syncs counts, since one stall says nothing about the next sync."""
         self._sync_began: float | None = None
         self._sync_ended = asyncio.Event()
         self._has_recovered = asyncio.Event()

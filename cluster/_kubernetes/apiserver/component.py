@@ -136,7 +136,7 @@ class Apiserver:
         self.shutting_down = False
         """An apiserver that has got SIGTERM is no longer ready."""
         self.has_closed_port = False
-        """With a closed port, the apiserver refuses new requests on the bus, and only finishes those that it has."""
+        """An apiserver that has closed its port refuses new requests on the bus, and finishes those that it has."""
         self.offload = Offload()
         self.verbs = WriteVerbs(
             host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace), self.offload
