@@ -18,7 +18,6 @@ from tests.fidelity.stories.written import WRITTEN
 BAR = 0.96
 COMMON_BAR = 0.98
 """Of the observations on which the first two real runs agree, this share has to be ours too."""
-WORLDS = {"sim": in_the_simulator, "containers": on_processes}
 _MEASURED = Path(__file__).parents[1] / "measured"
 
 
@@ -111,13 +110,19 @@ def run_section(options):
 
 
 def _recordings(world, stories, options):
+    record = partial(_record, world, options.logs, options.simulator_seed)
     with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("spawn")) as processes:
-        yield from zip(stories, processes.map(partial(_record, world, options.logs), stories), strict=True)
+        yield from zip(stories, processes.map(record, stories), strict=True)
 
 
-def _record(world, logs, story):
+def _record(world, logs, simulator_seed, story):
     folder = logs and logs / story.name
-    recording = recording_of(WORLDS[world](story) if world in WORLDS else on_kubernetes(story, folder))
+    worlds = {
+        "sim": partial(in_the_simulator, story, simulator_seed),
+        "containers": partial(on_processes, story),
+        "kubernetes": partial(on_kubernetes, story, folder),
+    }
+    recording = recording_of(worlds[world]())
     if folder:
         folder.mkdir(parents=True, exist_ok=True)
         (folder / f"{world}.txt").write_text(f"{recording}\n")
