@@ -62,12 +62,14 @@ VARIANTS = ("way", "disk")
 class Case:
     """One fault, or two that overlap. They begin in their order, and those that can be undone end in that of `ends`.
 
-    A case that `is_alone` can leave a cluster changed for good, so it gets a new one with three masters."""
+    A case that `is_alone` can leave a cluster changed for good, so it gets a new one with three masters.
+    The entries of `setup` come first, and their effects are not compared."""
 
     name: str
     entries: tuple
     ends: tuple
     is_alone: bool = False
+    setup: tuple = ()
 
     @property
     def actions(self):
@@ -78,6 +80,13 @@ def _is_alone(action, kind, variant):
     harms_data = variant in ("wipe", "flip", "lie") or action in ("loseUnsynced", "loseDisk")
     is_of_members = ACTIONS[action].group == "membership" or action in ("ambush", "restore")
     return ACTIONS[action].reshapes or is_of_members or (harms_data and kind in ("master", "store"))
+
+
+def _setup(action, kind):
+    """A follower that has lost a write which it had acknowledged stops for good, and chance decides whether a write
+    meets the fault. A leader rejoins in either case, because its successor knows nothing of that write."""
+    is_of_member = action == "loseUnsynced" and kind in ("master", "store")
+    return ({"moveLeader": {"to": TARGETS["store"].format(2)}},) if is_of_member else ()
 
 
 def _is_accepted(entry, masters):
@@ -106,7 +115,7 @@ def _rows_of(action):
         entry = {action: given, **within}
         if _is_accepted(entry, 3 if is_alone else 1):
             name = " ".join(filter(None, (action, variant, kind and f"on {kind}")))
-            yield Case(name, (entry,), (0,) if ACTIONS[action].reversible else (), is_alone)
+            yield Case(name, (entry,), (0,) if ACTIONS[action].reversible else (), is_alone, _setup(action, kind))
 
 
 def table():

@@ -18,9 +18,18 @@ from cluster._library.experiments.runs import on_own_processes
 from cluster._world.sim import SimWorld
 from tests.conformance.worlds.script import Begin, End
 
+NO_EXITS = {
+    "leader-elect-lease-duration": "1h",
+    "leader-elect-renew-deadline": "50m",
+    "store-dial-timeout": "1h",
+    "apiserver-start-timeout": "1h",
+}
+"""On processes, a fault lasts as long as the machine needs. With Kubernetes' timers, a master's program would exit
+during a long one, and its restart would count as the effect of this case or of the next."""
+
 
 def _shape(masters):
-    return {"masters": masters, "workers": 2, "profile": "kubernetes"}
+    return {"masters": masters, "workers": 2, "profile": "kubernetes", "timers": NO_EXITS}
 
 
 def _needs_cloud(steps):

@@ -13,7 +13,7 @@ from tests.conformance.worlds.cases import POD
 from tests.conformance.worlds.views import OF_HOSTS, Viewer, hosts_of
 
 SIMULATED_WAIT = 3.0
-"""Seconds that the simulator gives a step. With the profile `kubernetes`, no Lease or back-off ends in that time."""
+"""Seconds that the simulator gives a step. With the profile `kubernetes`, no back-off ends in that time."""
 FIRST_MESSAGE = 30.0
 """Seconds in which every host sends a message."""
 QUIET = 0.3
@@ -102,6 +102,8 @@ class Script:
 
     def steps(self):
         case = self._case
+        for number, entry in enumerate(case.setup):
+            yield Begin(entry, f"{id(self)}-setup-{number}", self.outcome)
         yield self._prepare
         for number, entry in enumerate(case.entries):
             yield Begin(entry, f"{id(self)}-{number}", self.outcome)
