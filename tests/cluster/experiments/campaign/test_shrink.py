@@ -241,7 +241,7 @@ def test_a_planted_bug_of_raft_is_found_and_shrunk_to_a_scenario_that_needs_it(m
             done = hand.perform(task)
             return done.result, tuple(done.records)
 
-        results = (hand.perform(Task(seed)).result for seed in (7, *range(60)))  # 7 is known to find it
+        results = (hand.perform(Task(seed)).result for seed in range(300))  # about one seed in 30 finds it
         first = next(result for result in results if result.failed == ("linearizable",))
         shrinker = Shrinker(Here(play), first, "x.yaml", ".")
         shrinker.limit = 60
