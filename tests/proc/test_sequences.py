@@ -31,6 +31,7 @@ def test_one_sequence_as_a_sample(with_masters):
 
 
 @pytest.mark.soak
+@pytest.mark.timeout(3600)  # it works for several minutes, and a loaded machine must not make that a hang
 def test_200_sequences_in_which_every_command_and_action_changes_the_cluster(with_masters):
     results = [play(number, with_masters) for number in range(200)]
     assert [str(result) for result in results if result.of_undo or result.of_saving] == []

@@ -15,7 +15,7 @@ SOAKED = [range(1000, 1080)]
 
 
 @pytest.mark.soak(numbers=SOAKED)
-@pytest.mark.timeout(3600)
+@pytest.mark.timeout(4 * 3600)  # the seeds of the soak keep one core busy for more than an hour
 @pytest.mark.parametrize("numbers", [range(7, 8), range(17, 18), *SOAKED], ids=lambda each: str(each[0]))
 def test_few_answers_are_false_or_incomplete_and_harmless_roots_are_rejected(numbers):
     judged = [judge.judge(seed) for seed in numbers]
