@@ -226,16 +226,28 @@ def check_saving(cluster, result):
     comments = [line.removeprefix("# ") for line in file.read_text().splitlines() if line.startswith("#")]
     result.left_out = [line.removeprefix(_LEFT_OUT).removesuffix(".") for line in comments if _LEFT_OUT in line]
     result.of_saving += [f"the terminal does not name {text}" for text in result.left_out if text not in err]
-    saved, failures = _run_until(files.load(file), cluster.time()["time"])
+    scenario = files.load(file)
+    saved, failures = _run_until(scenario, cluster.time()["time"])
     present = states.of_cluster(cluster.layout)
     result.is_placed_alike = states.placement(present) == states.placement(saved)
+    may_exit = _may_lose_their_lease(scenario, result.left_out)
     # A node's fault restarts the pods that happen to be there.
-    in_effect = partial(states.in_effect, with_restarts=result.is_placed_alike)
+    in_effect = partial(states.in_effect, with_restarts=result.is_placed_alike, may_exit=may_exit)
     found = states.differences(in_effect(present), in_effect(saved))
     for name, (own, other) in found.items():
         if not any(_may_affect(text, name) for text in result.left_out):
             result.of_saving.append(f"{name}: {own}, but {other} in the run")
     result.of_saving += failures
+
+
+def _may_lose_their_lease(scenario, left_out):
+    """Returns the programs that may exit in only one of the two plays, although the file is right.
+
+    The partition of `cap` is left out. A leader and its standbys race to create a deleted Lease again."""
+    if any(text.startswith("cap,") for text in left_out):
+        return ("scheduler", "controller-manager", "cloud-controller-manager")
+    deleted = [step.args.get("name") for step in scenario.timeline if step.action == "delete"]
+    return ("scheduler",) if "kube-scheduler" in deleted else ()
 
 
 def _may_affect(left_out, part):

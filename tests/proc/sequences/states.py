@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._library.explanation.evidence import evidence_of_cluster
 from cluster._library.explanation.simulated_evidence import evidence_of_simulation
+from cluster._world.decisions.values import DECISION
 from cluster._world.held_faults.listing import faults_in
 from cluster._world.proc.supervisor.control_protocol import STATES, call_blocking
 
@@ -18,11 +19,14 @@ _DRAWN = re.compile(r"(-[a-z0-9]{6,10})-[a-z0-9]{5}$")
 
 @dataclass
 class State:
-    """`hosts` has the state of each host and the number of its boots."""
+    """`hosts` has the state of each host and the number of its boots.
+
+    `lost_leases` has the host and the boot of each recorded loss of a Lease."""
 
     objects: dict
     hosts: dict
     faults: list
+    lost_leases: set
 
 
 def _objects(evidence):
@@ -30,17 +34,23 @@ def _objects(evidence):
     return {kind: list(read(kind)) for kind in (*KINDS, "Widget")}
 
 
+def _state(evidence, hosts, status):
+    decisions = ((host, boot, data) for _, _, host, boot, kind, data in evidence.notes if kind == DECISION)
+    lost = {(host, boot) for host, boot, data in decisions if data["rule"] == "lease-lost"}
+    return State(_objects(evidence), hosts, faults_in(status), lost)
+
+
 def of_cluster(layout):
     status = call_blocking(layout.control, "status")
     hosts = {name: (STATES.get(host["state"], "down"), host["boot"]) for name, host in status["hosts"].items()}
-    return State(_objects(evidence_of_cluster(layout)), hosts, faults_in(status))
+    return _state(evidence_of_cluster(layout), hosts, status)
 
 
 async def of_run(context):
     world = context.world
     statuses = await world.host_statuses()
     hosts = {name: (statuses[name].state, statuses[name].boot) for name in world.hosts()}
-    return State(_objects(evidence_of_simulation(context)), hosts, faults_in(world.held.status()))
+    return _state(evidence_of_simulation(context), hosts, world.held.status())
 
 
 def exactly(state):
@@ -52,9 +62,15 @@ def exactly(state):
     return parts
 
 
-def in_effect(state, *, with_restarts):
-    """Returns the workloads, nodes, hosts and faults without times, IDs and drawn names, by a name for each part."""
-    parts = {f"host/{name}": host for name, host in state.hosts.items()}
+def in_effect(state, *, with_restarts, may_exit):
+    """Returns the workloads, nodes, hosts and faults without times, IDs and drawn names, by a name for each part.
+
+    For the programs in `may_exit`, an earlier boot is not counted if it is on record as having lost its Lease."""
+    lost = Counter(host for host, boot in state.lost_leases if boot < state.hosts[host][1])
+    parts = {}
+    for name, (condition, boots) in state.hosts.items():
+        excused = lost[name] if name.rpartition("-")[0] in may_exit else 0
+        parts[f"host/{name}"] = condition, boots - excused
     for kind in _WRITTEN_KINDS:
         for obj in state.objects[kind]:
             if obj["metadata"]["name"] != "kube-root-ca.crt" and obj["metadata"].get("namespace") != "kube-system":
