@@ -1,6 +1,6 @@
 # make test: the cheap tests and the README's promises, in five minutes. make test-all: what CI runs.
 # make soak: the long experiments. docs/contributing/testing.md explains these and the other targets.
-# Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
+# Everything is installed into .venv and nowhere else; needs Python >= 3.15 and a package registry.
 # `make tour` and `make test` must work with GNU make 3.81 and without GNU's coreutils, as on macOS.
 PYTHON ?= python3
 VENV := .venv
@@ -29,7 +29,7 @@ SIDE_BY_SIDE := --no-print-directory --keep-going $(if $(filter output-sync,$(.F
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: picture tour quick usage test test-all test-rest soak lanes pure plain proc lint types check coverage constraints
-.PHONY: mutants differential fidelity conformance durations cores core-types mypy-cache test-cache sim bench site bytecode clean
+.PHONY: mutants differential fidelity conformance durations cores mypy-cache test-cache sim bench site bytecode clean
 .PHONY: scripts check-scripts node
 
 tour:
@@ -107,9 +107,6 @@ durations: $(VENV)/.installed
 cores: $(VENV)/.installed
 	$(BIN)/python -m cluster._base.compiled.build
 
-core-types: $(VENV)/.installed
-	$(BIN)/python -m cluster._base.compiled.build --check $(PYTHONS)
-
 # Fills mypy's cache ahead of `make check`, which reports what mypy finds.
 mypy-cache: $(VENV)/.installed
 	@$(BIN)/mypy >/dev/null || true
@@ -171,7 +168,7 @@ $(VENV)/.installed: $(VENV)/.test
 
 node:
 	@command -v node >/dev/null && command -v npm >/dev/null || { echo "error: the checks of the pages' scripts need \
-	Node.js; install Node.js 20 or later with npm, or check only the Python with 'make lint types'" >&2; exit 1; }
+	Node.js; install Node.js 26 or later with npm, or check only the Python with 'make lint types'" >&2; exit 1; }
 
 $(SCRIPT_TOOLS)/.installed: tests/javascript/package.json tests/javascript/package-lock.json | node $(VENV)/.test
 	@mkdir -p $(@D)
@@ -179,13 +176,12 @@ $(SCRIPT_TOOLS)/.installed: tests/javascript/package.json tests/javascript/packa
 	cd $(@D) && npm ci --include=dev --ignore-scripts --no-audit --no-fund
 	@touch $@
 
-# Pins the newest versions that pyproject.toml allows, for every supported Python and system.
+# Pins the newest versions that pyproject.toml allows, for every supported system.
 constraints:
-	$(PYTHON) -m venv build/uv
-	build/uv/bin/python -m pip install --disable-pip-version-check --quiet --upgrade uv
-	$(PYTHON) -c 'from cluster._base.libraries import BUILD_TOOLS; print(*BUILD_TOOLS, sep="\n")' | \
-		build/uv/bin/uv pip compile pyproject.toml - --all-extras --universal --python-version 3.11 --upgrade --quiet \
-		--no-annotate --custom-compile-command "make constraints" --output-file tests/constraints.txt
+	$(PYTHON) -m venv --clear build/uv
+	build/uv/bin/python -m pip install --disable-pip-version-check --quiet uv
+	build/uv/bin/uv pip compile pyproject.toml --all-extras --universal --upgrade --quiet --no-annotate \
+		--custom-compile-command "make constraints" --output-file tests/constraints.txt
 
 clean:
 	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/_base/compiled/lib build *.egg-info

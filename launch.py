@@ -26,12 +26,13 @@ from contextlib import suppress
 
 _ROOT = os.path.dirname(os.path.realpath(__file__))
 _VENV = os.path.abspath(os.environ.get("CAPSTAN_VENV") or os.path.join(_ROOT, ".venv"))
-_OLDEST_PYTHON = (3, 11)
+_OLDEST_PYTHON = (3, 15)
 
 
 def main() -> None:
     """Runs one of the commands in cluster/_entrances/cli. The installed program `capstan` begins here."""
     _exit_on_windows()
+    _exit_if_python_is_old()  # as in a `.venv` from before a `git pull`
     _find_source()
     from cluster._entrances.cli.startup import process
 
@@ -66,18 +67,29 @@ def _exit_on_windows() -> None:
 
 def _leave_old_python(*program: str) -> None:
     """Returns if this Python is new enough. Otherwise it runs `program` in the `.venv` of a newer one, or exits."""
-    if sys.version_info >= _OLDEST_PYTHON:
-        return
     python = os.path.join(_VENV, "bin", "python")
-    remedy = "use a newer one, as in `python3.13 launch.py tour` or `make test PYTHON=python3.13`"
-    if sys.executable == python:
-        remedy = f"remove {_VENV}, and run the command again"
-    elif os.access(python, os.X_OK):
+    if sys.version_info < _OLDEST_PYTHON and not _runs_in_venv() and os.access(python, os.X_OK):
         os.environ["CAPSTAN_TYPED_AS"] = f"{os.path.basename(sys.executable)} {shlex.quote(sys.argv[0])}"
         os.execv(python, [python, *program, *sys.argv[1:]])
+    _exit_if_python_is_old()
+
+
+def _exit_if_python_is_old() -> None:
+    if sys.version_info >= _OLDEST_PYTHON:
+        return
+    needed = ".".join(map(str, _OLDEST_PYTHON))
     found = f"{sys.executable} is Python {sys.version.split()[0]}"
-    print(f"error: Capstan needs Python 3.11 or later, and {found}; {remedy}", file=sys.stderr)
+    sources = f"from python.org, or by `uv python install {needed}`"
+    if _runs_in_venv():
+        remedy = f"remove {_VENV}, and run `python{needed} launch.py tour` (get that Python {sources})"
+    else:
+        remedy = f"get it {sources}, and run `python{needed} launch.py tour` or `make test PYTHON=python{needed}`"
+    print(f"error: Capstan needs Python {needed} or later, and {found}; {remedy}", file=sys.stderr)
     sys.exit(2)
+
+
+def _runs_in_venv() -> bool:
+    return os.path.realpath(os.path.dirname(sys.executable)) == os.path.realpath(os.path.join(_VENV, "bin"))
 
 
 def _find_source() -> None:

@@ -2,7 +2,6 @@
 
 import ast
 import re
-import sys
 from graphlib import CycleError, TopologicalSorter
 from importlib.util import resolve_name
 from itertools import pairwise
@@ -1315,12 +1314,3 @@ def test_no_code_knows_a_fault_by_its_name(modules):
 )
 def test_a_planted_name_of_a_fault_is_found(line):
     assert list(compared_actions(planted("cluster/_experiments/checkers/failover.py", line)))
-
-
-def test_time_limits_cannot_lose_a_cancellation(modules):
-    """Before Python 3.12, `wait_for` drops a cancellation that comes with the result. Use `asyncio.timeout`."""
-    assert [module.where for module in modules if "asyncio.wait_for(" in module.text] == []
-
-
-def test_the_interpreter_is_one_that_we_promise():
-    assert sys.version_info >= (3, 11)

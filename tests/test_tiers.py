@@ -6,7 +6,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from cluster._base.libraries import BUILD_TOOLS, clone_project
+from cluster._base.libraries import clone_project
 from tests.lanes import ROOT
 from tests.test_lanes import project as project
 from tests.test_lanes import python
@@ -128,12 +128,13 @@ def test_the_soak_goes_on_with_what_has_not_passed(project):
 def test_every_requirement_has_a_pin_that_meets_it():
     pins = list(map(Requirement, re.findall(r"(?m)^\w.*", (ROOT / "tests/constraints.txt").read_text())))
     declared = clone_project()
-    lines = sum(declared["optional-dependencies"].values(), [*declared["dependencies"], *BUILD_TOOLS])
+    lines = sum(declared["optional-dependencies"].values(), declared["dependencies"])
     for requirement in map(Requirement, lines):
         if requirement.name != "capstan":
             named = [pin for pin in pins if pin.name == canonicalize_name(requirement.name)]
-            if "darwin" in str(requirement.marker):  # a bound for Macs says nothing of the pins for other systems
+            if "darwin" in str(requirement.marker):  # an Intel Mac has bounds and pins of its own
                 intel_mac = {"sys_platform": "darwin", "platform_machine": "x86_64"}
-                named = [pin for pin in named if not pin.marker or pin.marker.evaluate(intel_mac)]
+                is_for_it = requirement.marker.evaluate(intel_mac)
+                named = [pin for pin in named if pin.marker.evaluate(intel_mac) == is_for_it]
             versions = [str(pin.specifier).removeprefix("==") for pin in named]
             assert list(requirement.specifier.filter(versions)) == versions != [], f"{requirement}: make constraints"

@@ -8,6 +8,7 @@ timers, timer_support           the timers that a user can set, and which compon
 addresses, address_plan         its addresses on loopback, and those of its pods on either pod network
 cluster_names, name_ranges      the names of a federation's hosts, and ranges of names such as `worker-0..9`
 units, quantiles, backoff       durations and sizes as people write them; percentiles; pauses between retries
+prefixes                        the length of the beginning that sequences share
 ticks                           lets the periodic work of several processes fall together
 oom                             chooses the container that the kernel kills on a full node
 documents                       reads and writes YAML and JSON, with the place of each value

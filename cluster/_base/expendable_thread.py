@@ -50,24 +50,10 @@ class ExpendableThread:
 
 
 def raise_in(thread: int, kind: type[BaseException]) -> None:
-    """Raises an exception in another thread, as soon as that executes Python code again.
-
-    Before Python 3.13, one flag of the whole interpreter says that such an exception is due, and only a thread that
-    takes one lowers it. If the other thread waits for ever, all code of the program becomes slower, and its next
-    profiler or debugger spins without end. So this thread takes an exception too. The other one raises the flag again
-    when it wakes."""
+    """Raises an exception in another thread, as soon as that executes Python code again."""
     import ctypes  # a browser's Python may lack it, and few programs get here
 
-    send = ctypes.pythonapi.PyThreadState_SetAsyncExc
-    send(ctypes.c_ulong(thread), ctypes.py_object(kind))
-    with suppress(_FlagLowered):
-        send(ctypes.c_ulong(threading.get_ident()), ctypes.py_object(_FlagLowered))
-        while True:  # the interpreter looks at the flag in each round
-            pass
-
-
-class _FlagLowered(Exception):
-    pass
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(kind))
 
 
 def abandon(thread: int, error: Exception) -> bool:

@@ -5,19 +5,23 @@ No command here names Capstan itself as a requirement, because `capstan` on PyPI
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import sys
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from importlib.machinery import PathFinder
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
-BUILD_TOOLS = ("setuptools>=70.1,<81", "wheel")
-"""The setup script of raftos needs a setuptools that still has pkg_resources."""
-RAFTOS = ("--no-build-isolation", "--no-deps", "raftos==0.2.6")
+OLDEST_PYTHON = (3, 15)
+"""launch.py has a copy, because an older Python cannot import this package."""
+RAFTOS = ("--no-deps", "raftos==0.2.6")
 """These are pip's arguments for raftos, whose own pins of 2016 would replace msgpack."""
+
+Version = tuple[int, ...]
 
 
 def clone_project() -> dict[str, Any] | None:
@@ -72,3 +76,52 @@ def _extras() -> dict[str, list[str]]:
             if found := re.fullmatch(r"(.*?) *; extra == .(.*).", line):
                 extras.setdefault(found[2], []).append(found[1])
     return extras
+
+
+def unmet(requirements: Iterable[str]) -> list[str]:
+    """Returns the requirements that this Python does not meet. Each has the form `name>=version; condition`.
+
+    Every command passes here, so it reads only the names of folders: `importlib.metadata` would double a short one's
+    time, and `packaging` is not installed yet."""
+    installed, missing = _installed_versions(), []
+    for line in requirements:
+        requirement, _, condition = line.partition(";")
+        if condition and not _holds(condition):
+            continue
+        requirement = requirement.partition(",")[0]  # an upper bound only leads the installer to a wheel
+        name, least = requirement.split(">=")
+        if installed.get(_normalized(name), ()) < _version(least):
+            missing.append(requirement)
+    return missing
+
+
+def _installed_versions() -> dict[str, Version]:
+    versions: dict[str, Version] = {}
+    for folder in sys.path:
+        with suppress(OSError):
+            for entry in os.listdir(folder):
+                if found := re.fullmatch(r"(.+?)-(\d.*)\.(dist|egg)-info", entry):
+                    versions.setdefault(_normalized(found[1]), _version(found[2]))
+    return versions
+
+
+def _holds(condition: str) -> bool:
+    if " or " in condition:
+        return any(map(_holds, condition.split(" or ")))
+    if " and " in condition:
+        return all(map(_holds, condition.split(" and ")))
+    facts = {"sys_platform": sys.platform, "platform_machine": os.uname().machine}
+    match condition.replace("'", "").split():
+        case name, "==", value if name in facts:
+            return facts[name] == value
+        case name, "!=", value if name in facts:
+            return facts[name] != value
+    raise ValueError(f"pyproject.toml has the condition {condition!r}; teach it to {__file__}")
+
+
+def _normalized(name: str) -> str:
+    return re.sub(r"[-_.]+", "-", name).lower()
+
+
+def _version(text: str) -> Version:
+    return tuple(map(int, re.findall(r"\d+", text)))

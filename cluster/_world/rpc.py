@@ -125,7 +125,7 @@ class Rpc:
         """If it `is_aligned`, it pings at the ticks of cluster/_base/ticks.py, and its answers are signs of life."""
         self.host = host
         self.keepalive = keepalive
-        self._loop = asyncio.get_running_loop()  # before Python 3.12, each such call is a system call
+        self._loop = asyncio.get_running_loop()
         self._pending: dict[int, tuple[asyncio.Future[Any], Address]] = {}
         self._fast: dict[str, FastHandler] = {}
         self._cast_receivers: dict[str, Receiver] = {}

@@ -10,7 +10,6 @@ from tests.mac import SITE, imitating, typeshed
 pytestmark = pytest.mark.slow
 
 REFUSED = {
-    "os.waitid": "AttributeError",
     "select.epoll": "AttributeError",
     "socket.SOCK_NONBLOCK": "AttributeError",
     "ctypes.CDLL(None).prctl": "AttributeError",
@@ -34,7 +33,7 @@ for expression in {list(REFUSED)}:
     except Exception as error:
         print(type(error).__name__)
 """
-    environment = imitating(traits=())  # as with Python 3.11, which has no waitid there
+    environment = imitating(traits=())
     done = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=environment, capture_output=True)
     assert done.stdout.decode().split() == list(REFUSED.values()), done.stderr
 
@@ -51,6 +50,6 @@ def test_the_type_check_finds_a_name_that_is_not_guarded(tmp_path):
     from tests.mac.type_check import missing_names
 
     planted = tmp_path / "planted.py"
-    planted.write_text("import os, sys\nif sys.platform == 'linux':\n    os.pipe2\nos.waitid\n")
+    planted.write_text("import os, sys\nif sys.platform == 'linux':\n    os.splice\nos.splice\n")
     (found,) = missing_names([planted], tmp_path / "cache")
-    assert 'planted.py:4: error: Module has no attribute "waitid"' in found
+    assert 'planted.py:4: error: Module has no attribute "splice"' in found

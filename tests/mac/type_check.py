@@ -1,4 +1,4 @@
-"""`python -m tests.mac.type_check`: has mypy look for names that Python 3.11 lacks on macOS.
+"""`python -m tests.mac.type_check`: has mypy look for names that Python lacks on macOS.
 
 A whole second run of mypy would take a minute. This one reads only the files that mention psutil or a name of
 site/lacking.txt, each without the files that it imports, and so reports only missing names.

@@ -1,6 +1,7 @@
 """Reads in typeshed, which mypy ships, the names of the standard library that Linux has and macOS lacks."""
 
 import ast
+import sys
 from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
@@ -9,7 +10,6 @@ from types import SimpleNamespace
 MODULES = "errno fcntl mmap os resource select selectors signal socket termios time".split()
 PRIVATE = {"os": "posix", "socket": "_socket"}
 """The stubs of these modules are spread over two files."""
-VERSIONS = [(3, minor) for minor in range(11, 15)]
 
 
 def _names(body: list[ast.stmt], system: SimpleNamespace) -> Iterator[str]:
@@ -27,16 +27,14 @@ def _names(body: list[ast.stmt], system: SimpleNamespace) -> Iterator[str]:
 
 
 def lacking(module: str) -> list[str]:
-    """Returns the names that macOS lacks with at least one of the supported Pythons."""
+    """Returns the names that macOS lacks."""
     stubs, body = Path(find_spec("mypy").origin).parent / "typeshed" / "stdlib", []
     for name in filter(None, (module, PRIVATE.get(module))):
         path = stubs / name / "__init__.pyi" if (stubs / name).is_dir() else stubs / f"{name}.pyi"
         body += ast.parse(path.read_text()).body
-    found = set()
-    for version in VERSIONS:
-        linux, mac = (set(_names(body, SimpleNamespace(platform=p, version_info=version))) for p in ("linux", "darwin"))
-        found |= linux - mac
-    return sorted(name for name in found if not name.startswith("_"))
+    systems = (SimpleNamespace(platform=name, version_info=sys.version_info) for name in ("linux", "darwin"))
+    linux, mac = (set(_names(body, system)) for system in systems)
+    return sorted(name for name in linux - mac if not name.startswith("_"))
 
 
 def table() -> str:

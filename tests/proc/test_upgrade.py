@@ -134,7 +134,6 @@ def beside_today(commit, folder):
     if packed.returncode:
         pytest.skip(f"the history of this checkout does not reach back to {commit}")
     with tarfile.open(fileobj=io.BytesIO(packed.stdout)) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # from Python 3.11.4 on
         archive.extractall(folder / "earlier")
     (folder / "work").mkdir()
     return Release(folder / "earlier", folder / "work"), Release(ROOT, folder / "work")

@@ -107,8 +107,3 @@ def test_a_build_fetches_the_compiler_only_if_it_compiles(cores, wanted, tmp_pat
 
 def test_a_misspelt_choice_is_named():
     assert "'fast' is taken for plain; use plain or compiled" in python("launch.py", "--help", cores="fast")
-
-
-@pytest.mark.soak
-def test_the_cores_would_compile_on_every_supported_python():
-    assert python("-m", "cluster._base.compiled.build", "--check").startswith("The cores type-check for Python 3.11")

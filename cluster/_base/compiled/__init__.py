@@ -24,9 +24,8 @@ SUFFIX = EXTENSION_SUFFIXES[0]
 """It names interpreter and platform."""
 MANIFEST = f"sources{SUFFIX}.txt"
 """A line for each file that the library depends on: checksum and path."""
-MYPY_RELEASE = "2.5"
-COMPILER = (f"mypy~={MYPY_RELEASE}.0", "setuptools>=70.1")
-"""The packages that compile the cores. mypy is held to the release that the tests have run on."""
+COMPILER = ("mypy>=2.5.0", "setuptools>=84.2.1")
+"""The packages that compile the cores."""
 
 
 class PlainCoresNeeded(BaseException):
@@ -71,7 +70,7 @@ def select(default: str) -> None:
         finder = _Finder(ROOT / LIBRARY)
         if not finder.is_too_late():
             sys.meta_path.insert(0, finder)
-            # mypyc's coroutines cause this since Python 3.12, and as an error it would replace their own exceptions.
+            # mypyc's coroutines cause this, and as an error it would replace their own exceptions.
             warnings.filterwarnings("ignore", r"the \(type, exc, tb\) signature of throw", DeprecationWarning)
 
 

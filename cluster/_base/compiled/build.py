@@ -40,7 +40,6 @@ CORES = {
 }
 SOURCES = [f"{folder}/{name}.py" for folder, names in CORES.items() for name in names.split()]
 MYPY = ("--config-file=", "--explicit-package-bases", "--ignore-missing-imports", "--follow-imports=silent")
-_PYTHONS = ("3.11", "3.12", "3.13", "3.14")
 FLAGS = ("-O1", "-g0", "-w", "-DNDEBUG", "-fwrapv", "-fno-plt", "-fvisibility=hidden", "-ffp-contract=off")
 """The code mostly calls the interpreter, so -O2 would make it only 2 % faster, and take half as long again to compile.
 The last flag keeps floats as the interpreter's to the bit, also on processors that multiply and add in one step."""
@@ -52,7 +51,8 @@ def missing_from_system() -> str:
     if not shutil.which(compiler := _command("CC")[0]):
         missing.append(f"there is no C compiler {compiler!r} (Debian: gcc and libc6-dev; macOS: Xcode's tools)")
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
-        missing.append("Python's headers are missing (Debian: python3-dev; Fedora: python3-devel)")
+        python = f"python{sysconfig.get_python_version()}"
+        missing.append(f"Python's headers are missing (Debian: {python}-dev; Fedora: {python}-devel)")
     return ", and ".join(missing)
 
 
@@ -103,25 +103,8 @@ def _run(command: str, arguments: Sequence[str]) -> None:
     subprocess.run([*_command(command), *arguments], check=True)
 
 
-def _type_errors(python: str) -> str:
-    """Returns what mypy finds in the cores under the stubs of that Python; mypyc compiles nothing if it finds any."""
-    command = [sys.executable, "-m", "mypy", f"--python-version={python}", *MYPY, f"--cache-dir={os.devnull}", *SOURCES]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    return f"Python {python}:\n{done.stdout}{done.stderr}" if done.returncode else ""
-
-
 def main() -> None:
-    """Compiles the cores, unless they are up to date.
-
-    `--list` only prints the files of a library that is up to date. `--check` only type-checks the cores for each
-    supported Python, or for the versions that follow it.
-    """
-    if sys.argv[1:2] == ["--check"]:
-        pythons = sys.argv[2:] or _PYTHONS
-        if errors := "".join(map(_type_errors, pythons)):
-            sys.exit(errors)
-        print(f"The cores type-check for Python {', '.join(pythons)}.")
-        return
+    """Compiles the cores, unless they are up to date. `--list` only prints the files of a library that is."""
     if os.environ.get(VARIABLE) == PLAIN:
         return
     if sys.argv[1:] == ["--list"]:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import gzip
 import hashlib
-import sys
 import tarfile
 import zlib
 from collections.abc import Iterator
 from typing import IO, Any, Protocol, cast
+
+from compression import zstd
 
 CHUNK = 1 << 20
 FREE_BYTES, MAX_RATIO = 10**9, 200
@@ -80,10 +81,6 @@ class Decompressed:
         if is_compressed(start) and start.startswith(_GZIP):
             self._plain = gzip.GzipFile(fileobj=cast(Any, source), mode="rb")
         elif start.startswith(_ZSTD):
-            if sys.version_info >= (3, 14):
-                from compression import zstd
-            else:
-                from backports import zstd
             self._plain, self._errors = zstd.ZstdFile(cast(Any, source)), (zstd.ZstdError,)
 
     def read(self, size: int, /) -> bytes:

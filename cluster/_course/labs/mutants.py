@@ -108,7 +108,7 @@ def with_bounded_loops(text: str) -> str:
 
 def _walk(node: ast.AST, name: str, scope: ast.AST | None) -> Iterator[tuple[ast.AST, str, ast.AST | None]]:
     """Yields each node with the name and the node of the function or class that it is in."""
-    # Before Python 3.12 the positions inside an f-string are not those of the file.
+    # Texts and assertions hold no rule of the algorithm.
     if isinstance(node, ast.JoinedStr | ast.Assert):
         return
     yield node, name, scope

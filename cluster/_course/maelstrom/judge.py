@@ -7,9 +7,9 @@ import tempfile
 from collections import Counter
 from dataclasses import replace
 from itertools import zip_longest
-from os.path import commonprefix
 from pathlib import Path
 
+from cluster._base.prefixes import common_prefix_length
 from cluster._course.maelstrom.bars import MESSAGES, check_bars
 from cluster._course.maelstrom.nemesis import DRAWN
 from cluster._course.maelstrom.runner import TRANSCRIPT, NodeRun, play
@@ -146,6 +146,6 @@ def _first_difference(one: Path, other: Path) -> str:
     with one.open() as first, other.open() as second:
         for number, pair in enumerate(zip_longest(first, second, fillvalue="nothing"), 1):
             if pair[0] != pair[1]:
-                begin = max(0, len(commonprefix(pair)) - 150)
+                begin = max(0, common_prefix_length(pair) - 150)
                 return f"in line {number} of {TRANSCRIPT}: " + ", then ".join(x[begin:][:250].strip() for x in pair)
     return f"after the end of {TRANSCRIPT}"

@@ -59,7 +59,7 @@ def write_site(folder: Path, own_lessons: Sequence[str] = ()) -> int:
     earlier = _earlier_files(folder)
     if not (shutil.which("npm") and shutil.which("node")):
         raise UsageError(
-            "npm is not installed", place="--static", remedy="install Node.js 20 or later, which has it", status=1
+            "npm is not installed", place="--static", remedy="install Node.js 26 or later, which has it", status=1
         )
     lessons = pack_all(own_lessons)
     notice("Packing Python and Capstan for the browser, which takes about a minute.")

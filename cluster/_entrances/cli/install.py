@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import os
 import shlex
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from importlib import invalidate_caches
 from importlib.util import find_spec
-from tempfile import TemporaryDirectory
 
 import click
 
 from cluster._base.errors import UsageError
-from cluster._base.libraries import BUILD_TOOLS, RAFTOS, pip_words
+from cluster._base.libraries import RAFTOS, pip_words
 
 _SHOWN_LINES = 10
 
@@ -33,10 +31,7 @@ def install_command(words: tuple[str, ...]) -> None:
     if find_spec(package) is not None:
         click.echo(f"{package} is installed already.")
         return
-    # The old setuptools that its setup script needs stays out of the user's environment.
-    with TemporaryDirectory(prefix="capstan-install-") as tools:
-        _run(pip_words("--quiet", "--target", tools, *BUILD_TOOLS), os.environ)
-        _run(pip_words("--quiet", *RAFTOS), os.environ | {"PYTHONPATH": tools})
+    _run(pip_words("--quiet", *RAFTOS))
     invalidate_caches()
     if find_spec(package) is None:
         remedy = "check whether the settings of pip or uv name another folder to install into"
@@ -46,9 +41,9 @@ def install_command(words: tuple[str, ...]) -> None:
     click.echo(f"{package} is installed in {sys.prefix}.")
 
 
-def _run(command: Sequence[str], environment: Mapping[str, str]) -> None:
+def _run(command: Sequence[str]) -> None:
     try:
-        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True)
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True)
     except FileNotFoundError:
         remedy = f"put uv on your PATH, or run `{shlex.quote(sys.executable)} -m ensurepip`"
         raise UsageError("there is neither pip nor uv", place="install", remedy=remedy, status=1) from None

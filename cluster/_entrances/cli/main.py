@@ -214,7 +214,7 @@ def _status_command(args: Sequence[str]) -> str:
 
 def _print_usage_error(error: click.ClickException) -> int:
     text = error.format_message()
-    if isinstance(error, getattr(click.exceptions, "NoArgsIsHelpError", ())):  # click 8.1 prints the help itself
+    if isinstance(error, click.exceptions.NoArgsIsHelpError):
         click.echo(text)
         return 2
     text = text.replace("\n\t", " ")  # click lists choices one a line

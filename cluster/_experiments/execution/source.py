@@ -9,14 +9,14 @@ from pathlib import Path
 
 from cluster._base.listing import is_macos_metadata
 
-_NUMBER = "0.1.0"
+_NUMBER = "0.2.0"
 """The version in pyproject.toml, which an installation lacks, as a plain clone lacks the installer's records."""
 _ONLY_IN_A_WHEEL = ("cluster/labs/course", "cluster/scenarios")
 
 
 @cache
 def version() -> str:
-    """Returns a version such as 0.1.0+5f1c0e7a9b32, which is the same however this source was installed."""
+    """Returns a version such as 0.2.0+5f1c0e7a9b32, which is the same however this source was installed."""
     return f"{_NUMBER}+{source()[:12]}"
 
 

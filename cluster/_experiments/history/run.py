@@ -425,5 +425,5 @@ class Run:
         object.__setattr__(self, "strikes", tuple(_with_returns(fault, self.strikes) for fault in self.strikes))
 
     def __repr__(self) -> str:
-        """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""
+        """Returns a short text, since the records of a run can be millions."""
         return f"<Run of {self.meta.scenario!r} with seed {self.meta.seed}: {len(self.records)} records>"

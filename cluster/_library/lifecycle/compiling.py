@@ -10,15 +10,15 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from cluster._base import compiled
-from cluster._base.compiled import COMPILER, LIBRARY, MYPY_RELEASE, ROOT, build
+from cluster._base.compiled import COMPILER, LIBRARY, ROOT, build
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.libraries import unmet
 from cluster._base.listing import entries
 
 _PACKAGES = ("cluster", "nodes", "store")
@@ -40,7 +40,7 @@ def compile_cores(on_progress: Callable[[str], None]) -> None:
         paths[0].mkdir()
         for package in _PACKAGES:
             (paths[0] / package).symlink_to(ROOT / package)
-        if not _has_compiler():
+        if unmet(COMPILER):
             on_progress(f"Fetching {' and '.join(COMPILER)} into a temporary folder.")
             paths.append(_fetch_compiler(work))
         on_progress(f"Compiling {len(build.SOURCES)} modules, which takes a few minutes.")
@@ -49,13 +49,6 @@ def compile_cores(on_progress: Callable[[str], None]) -> None:
     if why := compiled.obstacle():
         raise _failure(why, "run this command again")
     _add_to_record()
-
-
-def _has_compiler() -> bool:
-    try:
-        return metadata.version("mypy").startswith(f"{MYPY_RELEASE}.") and find_spec("setuptools") is not None
-    except metadata.PackageNotFoundError:
-        return False
 
 
 def _fetch_compiler(work: Path) -> Path:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._base.prefixes import common_prefix_length
 from cluster._survive.phrases import by_key, distinct, grouped, listed
 from cluster._survive.sources.charts import as_argument
 
@@ -104,7 +104,7 @@ def _rivals(claims: Claims) -> dict[Path, set[Path]]:
     for key, paths in by_key((key, path) for path, own in claims.items() for key in own).items():
         if all(claims[path][key] == claims[paths[0]][key] for path in paths):
             continue
-        depth = len(os.path.commonprefix([path.parts for path in paths]))
+        depth = common_prefix_length(path.parts for path in paths)
         homes = {Path(*path.parts[: depth + 1]) for path in paths}
         for home in homes:
             rivals.setdefault(home, set()).update(homes)

@@ -61,7 +61,7 @@ class ProcessGroup:
             found = os.waitid(os.P_PID, self.leader.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             return found and (found.si_status if found.si_code == os.CLD_EXITED else -found.si_status)
         if self.leader.returncode is None and not is_alive(self.leader.pid):
-            # macOS has waitid only from Python 3.13 on. So the group ends now, while the zombie holds its number.
+            # On macOS, waitid also reports a paused child. So the group ends now, while the zombie holds its number.
             self.signal(signal.SIGKILL)
             self.leader.wait()
         return self.leader.returncode

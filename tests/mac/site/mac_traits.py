@@ -58,9 +58,7 @@ def _large_pages_of_sysconf(os):
 @trait("waitid", "os")
 def _waitid_reports_stops(os):
     """`waitid` reports a stopped child also for WEXITED alone. XNU's bsd/kern/kern_exit.c tests the options against
-    WSTOPPED, which bsd/sys/wait.h can define as 0177, and that has the bit of WEXITED.
-
-    A Mac has `os.waitid` only from Python 3.13 on. With this trait every Python has it."""
+    WSTOPPED, which bsd/sys/wait.h can define as 0177, and that has the bit of WEXITED."""
     os.waitid = lambda kind, pid, options: _waitid(kind, pid, options | os.WUNTRACED)
 
 

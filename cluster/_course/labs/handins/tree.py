@@ -18,6 +18,7 @@ from functools import partial
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.prefixes import common_prefix_length
 
 MAX_BYTES, MAX_FILES, MAX_NESTED_ZIPS = 256 << 20, 50_000, 3
 _CLUTTER = ("__MACOSX", "__pycache__", "Thumbs.db", "desktop.ini")
@@ -217,7 +218,7 @@ def _require_small(size: int, count: int, place: str) -> None:
 
 def without_wrappers(tree: Tree) -> dict[Name, File]:
     """Returns the tree without the folders that hold nothing but one other folder."""
-    common = len(os.path.commonprefix([path[:-1] for path in tree]))
+    common = common_prefix_length(path[:-1] for path in tree)
     return {path[common:]: file for path, file in tree.items()}
 
 

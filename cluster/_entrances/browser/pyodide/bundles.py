@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import importlib
 import json
 import marshal
 import os
@@ -20,6 +19,8 @@ from importlib.abc import Loader
 from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any, NoReturn
+
+from compression import zstd
 
 ROOT, HOME = "/capstan", "/home/you"
 ABSENT = (
@@ -125,7 +126,7 @@ def add_files(files: Mapping[str, bytes]) -> None:
 
 
 def add_bundle(compressed: bytes) -> None:
-    add_files(marshal.loads(importlib.import_module("compression.zstd").decompress(compressed)))
+    add_files(marshal.loads(zstd.decompress(compressed)))
 
 
 def install(download: Callable[[str], bytes] | None) -> None:

@@ -6,7 +6,6 @@ It starts the page once, and compiles the modules that this has imported. Those 
 
 from __future__ import annotations
 
-import importlib
 import importlib.util
 import itertools
 import json
@@ -17,6 +16,8 @@ import zipfile
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
+
+from compression import zstd
 
 _WARM_UP = (
     *("time stop", "create deployment web2 --image nginx", "rollout status deployment/web2", "get pods -o wide"),
@@ -52,7 +53,7 @@ def _code(source: bytes, name: str, folder: str) -> bytes:
 
 
 def _write_bundle(file: Path, files: Mapping[str, bytes], level: int) -> None:
-    file.write_bytes(importlib.import_module("compression.zstd").compress(marshal.dumps(dict(files)), level))
+    file.write_bytes(zstd.compress(marshal.dumps(dict(files)), level))
 
 
 def _compiled(files: Mapping[str, bytes], paths: Iterable[str]) -> dict[str, bytes]:
@@ -86,7 +87,6 @@ def pack(bundles: dict[str, Any], source: str, out: str) -> None:
     imported, answers = bundles["IMPORTED"], dict[int, str]()
     bundles["add_files"](files)
     bundles["install"](None)
-    importlib.import_module("compression.zstd")
     worker = bundles["Worker"]("", lambda text: None, answers.__setitem__)
     _ask(worker, answers, "open")
     first = list(imported)

@@ -6,7 +6,8 @@ A measure of likeness, such as difflib's, also pairs words that mean different t
 from __future__ import annotations
 
 from collections.abc import Iterable
-from os.path import commonprefix
+
+from cluster._base.prefixes import common_prefix_length
 
 _SHORT, _LONG = 3, 9
 """Letters. Most short words are one letter away from another word, and a long one can be recognized after two slips."""
@@ -30,7 +31,7 @@ def _is_slip(typed: str, name: str) -> bool:
 
 def _differ_by(one: str, other: str, slips: int) -> bool:
     """A slip adds, drops or changes a letter, or swaps two neighbours."""
-    same = len(commonprefix([one, other]))
+    same = common_prefix_length([one, other])
     one, other = one[same:], other[same:]
     if one == other or not slips:
         return one == other

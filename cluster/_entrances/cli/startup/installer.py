@@ -5,23 +5,31 @@ Every start through `launch.py` imports this module, so what only an installatio
 
 from __future__ import annotations
 
+__lazy_modules__ = ["fcntl", "shutil", "subprocess", "venv", "cluster._entrances.cli.startup.source_builds"]
+
 import errno
+import fcntl
 import os
+import re
 import shutil
+import subprocess
 import sys
+import venv
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from importlib.util import find_spec
 from pathlib import Path
 from typing import BinaryIO
 
-from cluster._base.libraries import BUILD_TOOLS, RAFTOS, ROOT
+from cluster._base.libraries import OLDEST_PYTHON, RAFTOS, ROOT
+from cluster._entrances.cli.startup.source_builds import build_needs, built_libraries, failed_library
 
 _SOURCE = ("launch.py", "bench", "capstan", "cluster", "nodes", "store")
 _AGAIN = "run the command again"
 _PIP_OPTIONS = ("--disable-pip-version-check", "--no-input", "--no-user", "--no-compile", "--prefer-binary")
 """A library's newest release may have no wheel for this machine. With the last option pip takes an older one that has,
 and needs no compiler."""
+_LOG_POLL_SECONDS = 0.2
 
 
 class InstallError(Exception):
@@ -100,14 +108,22 @@ class Environment:
             # Without pyvenv.cfg, pip would install into the machine's own Python.
             if not (os.access(self.python, os.X_OK) and (self.folder / "pyvenv.cfg").exists()):
                 raise self.unusable()
+            self._require_own_python()
         elif not (find_spec("venv") and find_spec("ensurepip")):
             raise _lacks_venv(sys.executable)
+
+    def _require_own_python(self) -> None:
+        """Raises InstallError if an older Python has made the environment.
+
+        It is not replaced unasked, because the user may have added packages, and a cluster may be running in it."""
+        found = re.search(rb"(?m)^version\w* *= *(\d+)\.(\d+)", (self.folder / "pyvenv.cfg").read_bytes())
+        if found and (made_by := (int(found[1]), int(found[2]))) < OLDEST_PYTHON:
+            problem = f"{self.folder} was made by Python {_dotted(made_by)}, and Capstan needs {_dotted(OLDEST_PYTHON)}"
+            raise InstallError(f"{problem} or later; remove that folder, and {_AGAIN}")
 
     @contextmanager
     def _locked_log(self) -> Iterator[BinaryIO]:
         """Opens the log and locks it. pip inherits the lock with its output, and so keeps it if we are killed."""
-        import fcntl
-
         self.folder.mkdir(parents=True, exist_ok=True)
         with self._log.open("ab") as log:
             try:
@@ -128,12 +144,8 @@ class Environment:
             self._create()
         if not self._package_records("pip") and not self._run(log, "ensurepip", "--default-pip"):
             raise self._failure(_lacks_venv(os.path.realpath(self.python)))
-        project = ("--no-build-isolation", "--editable", f".[{extra}]" if extra else ".")
-        pip = ("pip", "install", *_PIP_OPTIONS, *pip_options)
-        for arguments in (BUILD_TOOLS, project, RAFTOS):
-            if not self._run(log, *pip, *arguments):
-                remedy = f"check that it reaches PyPI or your mirror, and {_AGAIN}"
-                raise self._failure(InstallError(f"pip could not install the libraries (see {self._log}); {remedy}"))
+        for arguments in (("--editable", f".[{extra}]" if extra else "."), RAFTOS):
+            self._run_pip(log, *pip_options, *arguments)
         if not self._origin.exists():
             # Under PYTHONDONTWRITEBYTECODE each start would compile anew. pip would do this on one core only. An extra
             # that comes later is left out, since most of its files are never imported.
@@ -142,8 +154,6 @@ class Environment:
         self._unfinished.unlink()
 
     def _create(self) -> None:
-        import venv
-
         try:
             venv.create(self.folder, symlinks=True)
         except ValueError as error:  # the path has a colon
@@ -160,12 +170,36 @@ class Environment:
             if not (record / "INSTALLER").exists():
                 shutil.rmtree(record)
 
-    def _run(self, log: BinaryIO, module: str, *arguments: str) -> bool:
-        import subprocess
+    def _run_pip(self, log: BinaryIO, *arguments: str) -> None:
+        """Runs `pip install`, and names each library that it builds, since that can take minutes."""
+        output, announced = "", 0
+        with self._log.open(encoding="utf-8", errors="replace") as reader:
+            reader.seek(0, os.SEEK_END)
+            pip = self._start(log, "pip", "install", *_PIP_OPTIONS, *arguments)
+            while pip.returncode is None:
+                with suppress(subprocess.TimeoutExpired):
+                    pip.wait(_LOG_POLL_SECONDS)
+                output += reader.read()
+                for library in built_libraries(output)[announced:]:
+                    _say(f"{library} has no wheel for this machine, so pip builds it, which can take a few minutes.")
+                    announced += 1
+        if pip.returncode:
+            raise self._failure(self._pip_error(output))
 
+    def _pip_error(self, output: str) -> InstallError:
+        if library := failed_library(output):
+            remedy = f"install {build_needs(library)}, and {_AGAIN}"
+            return InstallError(f"pip could not build {library} (see {self._log}); {remedy}")
+        remedy = f"check that it reaches PyPI or your mirror, and {_AGAIN}"
+        return InstallError(f"pip could not install the libraries (see {self._log}); {remedy}")
+
+    def _run(self, log: BinaryIO, module: str, *arguments: str) -> bool:
+        return self._start(log, module, *arguments).wait() == 0
+
+    def _start(self, log: BinaryIO, module: str, *arguments: str) -> subprocess.Popen[bytes]:
         # With -I, a package that only PYTHONPATH provides does not count as installed.
         command = [str(self.python), "-I", "-m", module, *arguments]
-        return subprocess.run(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log).returncode == 0
+        return subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def _failure(self, usual: InstallError) -> InstallError:
         """Returns the error for a step that has failed, which is the usual one unless the disk is full."""
@@ -175,7 +209,8 @@ class Environment:
 
 
 def _lacks_venv(python: str) -> InstallError:
-    remedy = f"install its module venv (on Debian and Ubuntu, `sudo apt install python3-venv`), and {_AGAIN}"
+    package = f"python{_dotted(sys.version_info[:2])}-venv"
+    remedy = f"install its module venv (on Debian and Ubuntu, `sudo apt install {package}`), and {_AGAIN}"
     return InstallError(f"{python} cannot make a virtual environment with pip; {remedy}")
 
 
@@ -184,6 +219,10 @@ def _cannot_write(folder: Path, number: int) -> InstallError:
     remedy = "make room there" if is_full else "clone Capstan into a folder that you can write"
     problem = f"the libraries cannot be installed in {folder} ({os.strerror(number)})"
     return InstallError(f"{problem}; {remedy}, and {_AGAIN}")
+
+
+def _dotted(version: Sequence[int]) -> str:
+    return ".".join(map(str, version))
 
 
 def _say(line: str) -> None:

@@ -2,19 +2,13 @@
 
 from __future__ import annotations
 
-import os
-import re
-import sys
-from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from pathlib import Path
 
-from cluster._base.libraries import clone_project
+from cluster._base.libraries import clone_project, unmet
 from cluster._base.program import split_folder
 from cluster._entrances.cli.startup.installer import Environment, InstallError, errors_as_exit
 from cluster._entrances.cli.startup.process import restart
-
-Version = tuple[int, ...]
 
 _REPEATABLE = (
     *("down", "heal", "resume", "federation down"),
@@ -68,50 +62,3 @@ def _repair(environment: Environment, requirements: list[str]) -> None:
     if missing := unmet(requirements):  # another start would install again, without end
         remedy = "check PYTHONPATH and `pip config list`"
         raise InstallError(f"{environment.python} lacks {missing[0]} although pip has installed it; {remedy}")
-
-
-def unmet(requirements: Iterable[str]) -> list[str]:
-    """Returns the requirements that this Python does not meet. Each has the form `name>=version; condition`.
-
-    Every command passes here, so it reads only the names of folders: `importlib.metadata` would double a short one's
-    time, and `packaging` is not installed yet."""
-    installed, missing = _installed_versions(), []
-    for line in requirements:
-        requirement, _, condition = line.partition(";")
-        if ">=" not in requirement:
-            continue  # an upper bound only leads the installer to a wheel, and a newer version works too
-        if condition and not _holds(condition):
-            continue
-        name, least = requirement.split(">=")
-        if installed.get(_normalized(name), ()) < _version(least):
-            missing.append(requirement)
-    return missing
-
-
-def _installed_versions() -> dict[str, Version]:
-    versions: dict[str, Version] = {}
-    for folder in sys.path:
-        with suppress(OSError):
-            for entry in os.listdir(folder):
-                if found := re.fullmatch(r"(.+?)-(\d.*)\.(dist|egg)-info", entry):
-                    versions.setdefault(_normalized(found[1]), _version(found[2]))
-    return versions
-
-
-def _holds(condition: str) -> bool:
-    match condition.replace("'", "").split():
-        case "sys_platform", "==", name:
-            return sys.platform == name
-        case "sys_platform", "!=", name:
-            return sys.platform != name
-        case "python_version", "<", version:
-            return sys.version_info[:2] < _version(version)
-    raise ValueError(f"pyproject.toml has the condition {condition!r}; teach it to {__file__}")
-
-
-def _normalized(name: str) -> str:
-    return re.sub(r"[-_.]+", "-", name).lower()
-
-
-def _version(text: str) -> Version:
-    return tuple(map(int, re.findall(r"\d+", text)))

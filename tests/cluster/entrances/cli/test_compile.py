@@ -38,6 +38,7 @@ def site(tmp_path, monkeypatch):
     monkeypatch.setattr(compiled, "obstacle", lambda: obstacle(site))
     monkeypatch.setattr(compiling, "ROOT", site)
     monkeypatch.setattr(compiling, "find_spec", lambda name: None)
+    monkeypatch.setattr(compiling, "unmet", list)
     monkeypatch.setattr(sysconfig, "get_path", lambda name: str(tmp_path))
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setenv("CC", sys.executable)
