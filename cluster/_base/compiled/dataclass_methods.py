@@ -1,80 +1,58 @@
 """Lets the generated methods of our dataclasses be compiled when they are first used.
 
-Before Python 3.13, `dataclasses` compiles up to six pieces of source for each class, which was a third of the time of
-our imports. A run calls about one in ten of these methods. The standard library still writes and compiles each of them,
-only later, and the dataclasses of other packages are left alone.
+`dataclasses` compiles up to six methods for each class, which would be a third of the time of our imports. A run calls
+about one in ten of them. The standard library still writes and compiles each method, only later, and the dataclasses of
+other packages are left alone. Lazy imports do not help here, because a run needs most of its modules for something.
 
-This replaces private functions of `dataclasses`, so only Capstan's own processes do it, and never a user's program.
+This replaces a private method in `dataclasses`, so only Capstan's own processes do it, and never a user's program.
 """
 
-from __future__ import annotations
-
 import dataclasses
-import inspect
 import sys
-from collections.abc import Callable
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Any
 
 _OURS = ("cluster.", "nodes.", "store.")
-_Function = Callable[..., Any]
+_BUILDER_FIELDS = {"names", "src", "globals", "locals", "overwrite_errors", "unconditional_adds", "method_annotations"}
+_Builder: Any = getattr(dataclasses, "_FuncBuilder", None)
+_add_now = getattr(_Builder, "add_fns_to_class", None)
 
 
 class _Deferred:
     """Stands for a method in its class until the first look-up, which puts the method there."""
 
-    def __init__(self, name: str, create: Callable[[], _Function]) -> None:
-        self.__name__ = name
-        self._create = create
+    def __init__(self, builder: Any, owner: type, name: str) -> None:
+        self._builder, self._owner, self._name = builder, owner, name
 
-    @cached_property
-    def __wrapped__(self) -> _Function:
-        """The method. `inspect` looks for it under this name."""
-        return self._create()
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._owner = owner  # `slots=True` has made the class anew
 
     def __get__(self, instance: object, owner: type) -> Any:
-        method = self.__wrapped__
-        for base in owner.__mro__:
-            if vars(base).get(self.__name__) is self:
-                method.__qualname__ = f"{base.__qualname__}.{self.__name__}"
-                setattr(base, self.__name__, method)
+        if instance is None and sys._getframe(1).f_globals is vars(dataclasses):
+            return self  # for `slots=True`, it looks for annotations to correct, and this method has none yet
+        method = self._method
+        for base in owner.__mro__:  # a compiled class has copied this object from its owner
+            if vars(base).get(self._name) is self:
+                setattr(base, self._name, method)
         return method.__get__(instance, owner)
 
-    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
-        """Serves those that wrap the method without looking it up, as `dataclasses` does with `__repr__`."""
-        return self.__wrapped__(*args, **kwargs)
+    @cached_property
+    def _method(self) -> Any:
+        whole, single = self._builder, _Builder(self._builder.globals)
+        single.names, single.src = [self._name], [whole.src[whole.names.index(self._name)]]
+        single.locals = whole.locals | {"__class__": self._owner}
+        single.method_annotations, single.unconditional_adds = whole.method_annotations, {self._name: True}
+        _add_now(single, self._owner)
+        return vars(self._owner)[self._name]
 
 
-class _Signature:
-    """The docstring that `dataclasses` gives a class without one. Making it compiles `__init__`."""
-
-    def __get__(self, instance: object, owner: type) -> str:
-        return owner.__name__ + str(inspect.signature(owner)).replace(" -> None", "")
-
-
-def _is_ours(argument: object) -> bool:
-    """Returns whether this is the namespace of one of our modules."""
-    return type(argument) is dict and argument.get("__name__", "").startswith(_OURS)
-
-
-def _create_later(create: Callable[..., _Function], name: str, *args: Any, **options: Any) -> _Function:
-    if _is_ours(options.get("globals")):
-        return _Deferred(name, partial(create, name, *args, **options))
-    return create(name, *args, **options)
-
-
-def _write_later(name: str, write: Callable[..., _Function], *args: Any) -> _Function:
-    """Puts off even the writing of the source, for the two methods whose source is long."""
-    return _Deferred(name, partial(write, *args)) if any(map(_is_ours, args)) else write(*args)
-
-
-def _process(process: Callable[..., type], cls: type, *args: Any, **options: Any) -> type:
-    if cls.__doc__ or not cls.__module__.startswith(_OURS):
-        return process(cls, *args, **options)
-    cls.__doc__ = cls.__name__
-    cls = process(cls, *args, **options)
-    cls.__doc__ = _Signature()  # type: ignore[assignment]
-    return cls
+def _add_later(builder: Any, cls: type) -> None:
+    if not cls.__module__.startswith(_OURS) or builder.overwrite_errors.keys() & vars(cls).keys():
+        _add_now(builder, cls)
+        return
+    for name in builder.names:
+        if name not in vars(cls) or name in builder.unconditional_adds:
+            setattr(cls, name, _Deferred(builder, cls, name))
 
 
 def is_own_program() -> bool:
@@ -85,11 +63,6 @@ def is_own_program() -> bool:
 
 
 def defer() -> None:
-    """Takes effect for the classes that are defined afterwards."""
-    names = vars(dataclasses)
-    # These releases get only security fixes, so their private functions stay as they are.
-    if sys.version_info < (3, 13) and not isinstance(names["_create_fn"], partial):
-        names["_create_fn"] = partial(_create_later, names["_create_fn"])
-        names["_init_fn"] = partial(_write_later, "__init__", names["_init_fn"])
-        names["_repr_fn"] = partial(_write_later, "__repr__", names["_repr_fn"])
-        names["_process_class"] = partial(_process, names["_process_class"])
+    """Takes effect for the classes that are defined afterwards. A Python that builds them otherwise is left alone."""
+    if _add_now and vars(_Builder({})).keys() == _BUILDER_FIELDS:
+        _Builder.add_fns_to_class = _add_later

@@ -11,15 +11,13 @@ from cluster._base.compiled import dataclass_methods
 
 
 @pytest.fixture(autouse=True)
-def as_in_a_process_of_capstan():
-    before = dict(vars(dataclasses))
+def as_in_a_process_of_capstan(monkeypatch):
+    monkeypatch.setattr(dataclasses._FuncBuilder, "add_fns_to_class", dataclass_methods._add_now)
     dataclass_methods.defer()
-    yield
-    vars(dataclasses).update(before)
 
 
-def point_class(module):
-    @dataclasses.dataclass(frozen=True, slots=True, order=True)
+def point_class(module, slots=True):
+    @dataclasses.dataclass(frozen=True, slots=slots, order=True)
     class Point:
         __module__ = module
         x: int
@@ -35,16 +33,37 @@ def point_class(module):
         lambda point: (point(1) == point(1, 0), point(1) != point(2), point(1) < point(2)),
         lambda point: hash(point(1, 2)),
         lambda point: str(inspect.signature(point)),
-        lambda point: str(inspect.signature(inspect.getattr_static(point, "__init__"))),
+        lambda point: point.__init__.__annotations__,
         lambda point: point.__doc__,
         lambda point: point.__init__.__name__,
         lambda point: dataclasses.astuple(dataclasses.replace(point(1), y=2)),
         lambda point: dataclasses.astuple(type("Subclass", (point,), {})(1)),
         lambda point: str(pytest.raises(dataclasses.FrozenInstanceError, setattr, point(1), "x", 2).value),
+        lambda point: str(pytest.raises(dataclasses.FrozenInstanceError, setattr, point(1), "z", 2).value),
+        lambda point: setattr(type("Subclass", (point,), {})(1), "z", 2),
     ],
 )
-def test_a_dataclass_of_ours_behaves_as_any_other_from_its_first_use(use):
-    assert use(point_class(errors.__name__)) == use(point_class(__name__))
+@pytest.mark.parametrize("slots", [False, True])
+def test_a_dataclass_of_ours_behaves_as_any_other_from_its_first_use(use, slots):
+    assert use(point_class(errors.__name__, slots)) == use(point_class(__name__, slots))
+
+
+@pytest.mark.parametrize("slots", [False, True])
+def test_only_the_methods_that_are_used_are_compiled(slots):
+    point = point_class(errors.__name__, slots)
+    names = ("__init__", "__repr__", "__eq__", "__lt__", "__hash__", "__setattr__")
+    assert [name for name in names if inspect.isfunction(vars(point)[name])] == []
+    hash(point(1))
+    assert [name for name in names if inspect.isfunction(vars(point)[name])] == ["__init__", "__hash__"]
+
+
+def test_a_method_of_the_class_itself_stays_or_is_refused_as_usual():
+    def class_with(name):
+        return type("Own", (), {"__module__": errors.__name__, name: lambda self, *others: "own"})
+
+    assert repr(dataclasses.dataclass(class_with("__repr__"))()) == "own"
+    with pytest.raises(TypeError, match="__lt__"):
+        dataclasses.dataclass(class_with("__lt__"), order=True)
 
 
 def test_the_dataclasses_of_other_packages_are_left_alone():
