@@ -1,7 +1,5 @@
 """`python -m bench`: measures the figures of docs/reference/benchmarks.md in one run, and prints them as Markdown."""
 
-from __future__ import annotations
-
 import sys
 import time
 

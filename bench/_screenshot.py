@@ -1,7 +1,5 @@
 """`python -m bench._screenshot FILE`: photographs the live page of a new cluster whose leader is cut off."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

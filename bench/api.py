@@ -4,8 +4,6 @@ The part `kubernetes` compares a whole control plane with Kubernetes' own (`api_
 clients chooses that client alone.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

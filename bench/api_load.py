@@ -13,8 +13,6 @@ input and writes one result, both JSON:
 `place`: host, port, and PEM files ca, cert, key (or a bearer token).
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

@@ -1,7 +1,5 @@
 """One apiserver with its store of three, as OS processes, and nothing else of the cluster; for `bench api`."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

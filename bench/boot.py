@@ -1,7 +1,5 @@
 """How long from `up` to all nodes Ready, 3 masters and 3 workers, its memory, and what it costs while it is idle."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

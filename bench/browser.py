@@ -1,7 +1,5 @@
 """Drives a headless Chromium by the DevTools protocol, over two pipes (--remote-debugging-pipe)."""
 
-from __future__ import annotations
-
 import base64
 import fcntl
 import json

@@ -3,8 +3,6 @@
 The load begins at once, when the cluster has been calm. `why` is asked about each change of a leader or a node.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

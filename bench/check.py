@@ -1,8 +1,6 @@
 """How fast histories are checked and read: generated ones of correct systems, which must pass, and Jepsen's against
 etcd where they are."""
 
-from __future__ import annotations
-
 import gc
 import os
 import time

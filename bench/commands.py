@@ -1,7 +1,5 @@
 """What a person waits for: whole commands on a running cluster, beside `kubectl get pods` on the same cluster."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

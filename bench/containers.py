@@ -4,8 +4,6 @@ It runs on one pod network after the other.
 The image is made of this machine's programs (Debian's redis-server). `--only` takes start, pods and redis.
 """
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import os

@@ -8,8 +8,6 @@ every five minutes). Here it is one write a second, a snapshot in 100 entries, s
 and the same compactions: everything that is made and thrown away in cycles goes through as many cycles.
 """
 
-from __future__ import annotations
-
 import gc
 from asyncio import sleep
 from dataclasses import dataclass, field

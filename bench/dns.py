@@ -1,7 +1,5 @@
 """Answers of one kube-dns pod through its Service, with 32 queries under way."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

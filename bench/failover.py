@@ -1,7 +1,5 @@
 """kill -9 of the store's leader to the next acknowledged write, on real processes."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

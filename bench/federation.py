@@ -1,7 +1,5 @@
 """Measures a hub with three members: its start, its memory, the way of a change, and a simulated minute."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

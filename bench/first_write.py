@@ -1,7 +1,5 @@
 """How long a store takes no writes after a fault."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

@@ -7,8 +7,6 @@ after `--seconds` of CPU. Such a capped search counts with the seconds that it h
 bugs. Every third bug is kept out while the hunt is tuned, and the bar applies to those of the store.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import statistics

@@ -1,7 +1,5 @@
 """Three idle store members beside busy processes: does a loaded machine make them hold elections?"""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

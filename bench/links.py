@@ -1,7 +1,5 @@
 """How long it takes to cut links and to heal them with 18 processes, and whether anything crosses a cut."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """How much memory a store member takes with 100,000 keys of 1 KB: after the load, after a snapshot, and at its peak."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator, Mapping

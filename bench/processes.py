@@ -1,7 +1,5 @@
 """CPU and memory of processes and the kind of file system, from /proc; and how long a sync takes."""
 
-from __future__ import annotations
-
 import os
 import statistics
 import time
@@ -25,7 +23,7 @@ def cpu(pid: int) -> float:
     """0 for a process that is gone."""
     try:
         return cpu_of(Path(f"/proc/{pid}/stat").read_text())
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return 0.0
 
 

@@ -3,8 +3,6 @@
 The bars are in bars.toml beside this file.
 """
 
-from __future__ import annotations
-
 import math
 import statistics
 import tomllib

@@ -1,7 +1,5 @@
 """One measurement, and the statistics of several: percentiles, medians, ratios round by round."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field

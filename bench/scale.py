@@ -5,8 +5,6 @@ minutes and runs only when it is named. KWOK's figures are the floors that its o
 without a scheduler (kubernetes-sigs/kwok, test/e2e/benchmark.go); they are not measured here.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

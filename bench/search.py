@@ -7,8 +7,6 @@ gives up after `--seconds`, and then counts with that time. The times include th
 algorithms instead, for ten minutes each. With `alone` it leaves out the peer.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import statistics

@@ -5,8 +5,6 @@ Kubernetes' own times, runs of a store a second on every core, whether failing s
 take minutes to an hour, and run only if they are named; `standing` and `day` are about `up --world sim`. The first two
 also measure the checkout in $CAPSTAN_PEER, if that is set."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

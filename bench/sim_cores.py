@@ -1,8 +1,6 @@
 """The same store runs on plain and on compiled cores. Two processes take turns seed by seed, so that both meet the same
 machine."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

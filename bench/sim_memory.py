@@ -1,7 +1,5 @@
 """The peak memory of `capstan run` for a long simulated run, with its checks, its folder and its report."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

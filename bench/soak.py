@@ -3,8 +3,6 @@
 The last quarter of the run is compared with the second, and a short run is not judged.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

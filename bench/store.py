@@ -5,8 +5,6 @@ row with the remedy. Three members as OS processes on one machine, data on a dis
 The systems are in store_cluster.py and peers/, the rows in store_results.py.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Each client is a task that sends its next request when the last one was answered
 store client.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping

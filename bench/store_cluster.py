@@ -1,7 +1,5 @@
 """Three members of one of our own engines as OS processes, and nothing else of the cluster; for `bench store`."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping

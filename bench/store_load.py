@@ -7,8 +7,6 @@ A `Driver` knows the system. Run as `python -m bench.store_load MODULE SETUP` by
     {"do": "drain", "events": 50}                      -> {"delays": ..., "last": ..., "latest": 14.5, "missing": 0}
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import gc

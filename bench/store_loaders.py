@@ -1,8 +1,6 @@
 """The side of `bench store` that starts load processes, gives them their orders, and puts their results together with
 the CPU that they and the servers took."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os
@@ -85,7 +83,7 @@ class Worker:
         worker = cls(process, words[0])
         try:
             await worker._answer()
-        except (LoadError, asyncio.CancelledError):
+        except LoadError, asyncio.CancelledError:
             await worker.kill()
             raise
         return worker

@@ -1,7 +1,5 @@
 """The results of the rounds of `bench store`, and the rows made from them."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

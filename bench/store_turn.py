@@ -7,8 +7,6 @@ leader's service, applied by the leader and two followers, and answered. On a bu
 is the best estimate.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from types import SimpleNamespace as Fake

@@ -1,7 +1,5 @@
 """The requests of `bench store`, the same for every system: keys, values, the order of a mixed load, events."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass

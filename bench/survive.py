@@ -4,8 +4,6 @@
 The parts cpu-3, cpu-10, cpu-30, cpu-100 and cpu-containers measure the CPU of the whole command instead.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

@@ -4,8 +4,6 @@ It runs on one pod network after the other. Client and server are the same every
 CAPSTAN_NGINX names an nginx that is not in the PATH.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

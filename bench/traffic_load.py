@@ -4,8 +4,6 @@
 A request and its answer are 100 bytes each, on connections that stay open; with 0 connections each opens its own.
 """
 
-from __future__ import annotations
-
 import json
 import select
 import socket

@@ -1,7 +1,5 @@
 """The live page in a headless Chromium: how soon it shows and acts, what it costs, and how it bears a large cluster."""
 
-from __future__ import annotations
-
 import math
 import subprocess
 import sys

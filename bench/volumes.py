@@ -4,8 +4,6 @@ One pod runs this machine's programs, and has both on the same disk: its /tmp is
 that no file server stands before. `--only` takes postgres, redis, read and write.
 """
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import re

@@ -4,8 +4,6 @@ The peer is the CPU that the cluster itself has taken for the time since that ro
 machine, since a replay runs in a copy of the cluster's process. So nothing else may be running.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from bench.boot import launch

@@ -3,8 +3,6 @@
 The containers are simulated, so the figures are those of the apiservers, the store, the controllers and the kubelets.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

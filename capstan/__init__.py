@@ -8,8 +8,6 @@
 pytest imports this package in every project that has Capstan installed, so it imports nothing until a name is used.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from capstan._exports import load as _load

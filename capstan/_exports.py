@@ -1,7 +1,5 @@
 """Imports the names of the public API when they are first used."""
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import sys

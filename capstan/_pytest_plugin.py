@@ -4,8 +4,6 @@ pytest loads it in every project that has Capstan installed, so it imports nothi
 until a test asks for a fixture: the project may have modules of these names.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Iterator

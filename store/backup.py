@@ -9,8 +9,6 @@ that for watchers and for comparisons of mod_revision time does not go back (etc
 --bump-revision --mark-compacted). With a bump of 0 they go on from the backup's, as after etcd's plain restore.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Each field of a received body is checked: StatusError BadRequest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The configuration of a store member, validated once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.errors import UsageError

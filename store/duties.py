@@ -4,8 +4,6 @@ A mistake is named when it is made, long before it loses a write. Every store me
 core in the labs.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol

@@ -7,8 +7,6 @@ follower. A sync that is expected to be brief happens within the turn, while the
 one the member goes on, and only messages that promise durability wait for it, unless `blocking_sync` is set.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace

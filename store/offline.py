@@ -1,7 +1,5 @@
 """What the disks of the members hold, read without the members: which can still vote, and the newest state."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 Must not hold anything that only one folder needs.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import signal
@@ -154,7 +152,7 @@ def pytest_runtest_setup() -> None:
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)
-def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Generator[None, None, None]:
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Generator[None]:
     """Sockets that a library leaves open are collected in the test that excuses them, not in one that comes later.
     What a file's tests leave in caches stays to the end, like the modules."""
     yield

@@ -4,8 +4,6 @@ Must not know what the commands mean. A block is a command line, lines of input,
 lines that start with # are kept. (After cockroachdb/datadriven, as etcd-io/raft uses it.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

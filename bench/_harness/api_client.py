@@ -3,8 +3,6 @@
 It uses no event loop, so that it takes as little as possible of the cores that it shares with the servers.
 """
 
-from __future__ import annotations
-
 import select
 import socket
 import time

@@ -4,8 +4,6 @@ Each round starts both anew for each client, with one master, a controller manag
 through its balancer, as its kubeconfig says.
 """
 
-from __future__ import annotations
-
 import json
 import statistics
 import subprocess

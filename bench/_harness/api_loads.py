@@ -1,7 +1,5 @@
 """The requests with which `bench api` compares two control planes. No scheduler is responsible for their pods."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Encodes the benchmark's objects as client-go does, which also writes each field that is zero and no pointer."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The checkouts that a benchmark measures in turns: this one, and the one in $CAPSTAN_PEER if that is set."""
 
-from __future__ import annotations
-
 import compileall
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Measures what a user's simulations of a whole cluster cost in plain Python, each in a new interpreter."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The programs that default_cluster.py runs on each checkout. They print their seconds of CPU as JSON."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

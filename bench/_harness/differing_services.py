@@ -1,7 +1,5 @@
 """Draws an application whose Services are all set up differently, and call no other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 

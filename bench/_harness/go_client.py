@@ -1,7 +1,5 @@
 """Builds and drives `go_client.go`, which asks an apiserver through Go's own HTTP client."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -4,8 +4,6 @@ The journal has the time at which a host hands a message to the bus, and at whic
 packing, ZeroMQ's thread on each side, encryption, TCP, and the time until each thread has a core.
 """
 
-from __future__ import annotations
-
 import asyncio
 import statistics
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Measures what all processes of a cluster cost while nothing uses it."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from pathlib import Path

@@ -3,8 +3,6 @@
 Nothing may be created in it that makes it dial an address: no webhook, no APIService, no logs, exec or proxy.
 """
 
-from __future__ import annotations
-
 import ctypes
 import http.client
 import json

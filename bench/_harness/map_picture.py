@@ -1,7 +1,5 @@
 """Renews the README's picture of the map: `make picture`."""
 
-from __future__ import annotations
-
 import base64
 import sys
 import tempfile

@@ -3,8 +3,6 @@
 The benchmark times the checks on the healthy ones, and the tests expect each bug to be found under its name.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Measures the CPU and the memory of a command with all its descendants, also those that become daemons."""
 
-from __future__ import annotations
-
 import json
 import os
 import resource

@@ -1,7 +1,5 @@
 """Makes a real image of this machine's Redis, so that a benchmark needs no download."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """Measures a cluster of `up --world sim` in plain Python, each time beside what its bar compares it with."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys
@@ -56,7 +54,7 @@ def _pids() -> list[int]:
 def _session_of(pid: int) -> int:
     try:
         return 0 if psutil.Process(pid).status() == psutil.STATUS_ZOMBIE else os.getsid(pid)
-    except (psutil.Error, OSError):
+    except psutil.Error, OSError:
         return 0
 
 

@@ -1,7 +1,5 @@
 """Measures the page of `ui --static` in a headless Chromium, beside an empty Pyodide."""
 
-from __future__ import annotations
-
 import tempfile
 import threading
 import time

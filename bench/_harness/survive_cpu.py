@@ -1,7 +1,5 @@
 """Measures the CPU of the command `survive`, beside that of the checkout in $CAPSTAN_PEER if that is set."""
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

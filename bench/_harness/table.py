@@ -1,7 +1,5 @@
 """The table of docs/reference/benchmarks.md: its benchmarks, the rows that it shows, and its Markdown."""
 
-from __future__ import annotations
-
 import json
 import math
 import os

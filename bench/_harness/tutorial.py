@@ -1,7 +1,5 @@
 """The tutorial's shop of three tiers, which is shipped in scenarios/shop."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@ Must not parse more of an answer than tells whether it is right: what etcd can d
 many calls as there are clients share up to 16 connections, as with etcd's own load tool.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

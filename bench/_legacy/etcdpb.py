@@ -3,8 +3,6 @@
 Pure. Must not be taken for a client of etcd: store/engines/etcd is one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 PUT = "/etcdserverpb.KV/Put"

@@ -8,8 +8,6 @@ headers are not decoded: a gRPC server sends the message of a unary call only if
 Flow control (RFC 9113, 5.2) is respected: requests wait for the connection's window; ours is kept open.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

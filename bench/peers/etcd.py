@@ -3,8 +3,6 @@
 Needs the program `etcd` (Debian: etcd-server).
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os
@@ -141,7 +139,7 @@ class EtcdCluster:
         try:
             with urllib.request.urlopen(request, timeout=1.0) as answer:
                 status: dict[str, Any] = json.load(answer)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None  # not up yet, or not any more
         return {"id": status["header"]["member_id"], "leader": status.get("leader", "")}
 

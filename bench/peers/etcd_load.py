@@ -3,8 +3,6 @@
 etcd is to be measured, and not a client with retries and failover such as `EtcdClient`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ It has no guarded updates, and does not measure the delay from a put to its even
 Debian's source package of etcd builds it, in GOPATH mode on golang-etcd-server-dev.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -3,8 +3,6 @@
 It never syncs, and so does not keep what it acknowledged; its rows are marked "no sync".
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib.util
 import json

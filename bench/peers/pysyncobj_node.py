@@ -8,8 +8,6 @@ It keeps a journal on disk and never syncs it.
     {"do": "load", "clients": 16, "seconds": 2.0}    -> {"latencies": ..., "took": 2.0, "errors": 0}
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """The hosts that a user adds to a cluster, as values: `up --add`, and `cluster.add` of a scenario."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence
@@ -112,7 +110,7 @@ def _check_kind(kind: str) -> None:
 def _plain_arguments(kind: str, args: Any) -> dict[str, Any]:
     try:
         copy = json.loads(json.dumps(args, allow_nan=False))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         copy = None
     if not isinstance(copy, dict):
         raise UsageError(f"the `args` of {kind} are no mapping of plain values", remedy="such as {timeout: 2}")

@@ -15,8 +15,6 @@ while the hosts keep their addresses in 127/8. So each machine and each pod has 
 A member's range is the S-th /19 of 10.192.0.0/11. Members differ in S, so their ranges cannot overlap.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from ipaddress import IPv4Network

@@ -18,8 +18,6 @@ No cluster has the subnet 255:
     127.255.2.0 and above    the addresses that stand for the localhost of each pod
 """
 
-from __future__ import annotations
-
 from ipaddress import IPv4Address
 
 from cluster._base.errors import UsageError

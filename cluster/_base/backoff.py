@@ -1,7 +1,5 @@
 """How long to wait before the next attempt: longer after each failure, up to a limit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import count

@@ -1,7 +1,5 @@
 """The random choices of a command or a click, as for `one of workers`. They are new unless a link repeats them."""
 
-from __future__ import annotations
-
 from contextvars import ContextVar
 from random import Random
 

@@ -9,8 +9,6 @@ with its journal and its fault rules, uses the hub's names:
     pod/east.default/web-0       pod/default/web-0            pod/east.default/web-0
 """
 
-from __future__ import annotations
-
 import re
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """Configuration as frozen dataclasses: parsing them from plain data, the cluster's shape, the timing profiles."""
 
-from __future__ import annotations
-
 import dataclasses
 import types
 import typing

@@ -1,7 +1,5 @@
 """Draws times from distributions, such as a link's latency. All values are seconds, and no draw is negative."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace

@@ -1,7 +1,5 @@
 """Files and folders that survive a loss of power: a name is durable only when its folder is synced too (fsync(2))."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -7,8 +7,6 @@ Three families:
 `InvariantViolation` is none of them: it is a bug in this project, and stops the world.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

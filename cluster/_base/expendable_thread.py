@@ -4,8 +4,6 @@ Python can interrupt a blocking call only in the main thread, and a `ThreadPoolE
 program ends.
 """
 
-from __future__ import annotations
-
 import gc
 import threading  # noqa: TID251
 import weakref

@@ -3,8 +3,6 @@
 For own hosts the simulator names them, and goes on. The grader of labs stops a solution at them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """Checks the version of stored data. docs/reference/operations.md lists every format and its version."""
 
-from __future__ import annotations
-
 from cluster._base.errors import UsageError
 
 FIELD = "format"

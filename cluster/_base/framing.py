@@ -3,8 +3,6 @@
 Journals and histories are files of frames; pipes and sockets between the processes of a cluster carry them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from struct import Struct
 from typing import IO

@@ -1,7 +1,5 @@
 """The wire format of HTTP/2 that a client and a server share: frames (RFC 9113) and literal headers (RFC 7541)."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable
 

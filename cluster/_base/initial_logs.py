@@ -8,8 +8,6 @@ Only logs that Raft could have made are accepted. A term has one leader, which o
 term occur, the same entries stand before them, and two logs agree up to the last such entry that both have.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 No command here names Capstan itself as a requirement, because `capstan` on PyPI is another project.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

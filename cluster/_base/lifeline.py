@@ -4,8 +4,6 @@ A thread waits for that. Linux's PDEATHSIG does not exist on macOS, and it also 
 started the worker.
 """
 
-from __future__ import annotations
-
 import os
 import threading  # noqa: TID251
 import time  # noqa: TID251

@@ -6,8 +6,6 @@ reach Linux, through a shared folder or a copy. Code that reads what it lists, o
 it here. Code that removes a tree, or that serves a pod's own files, has to see everything.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

@@ -4,8 +4,6 @@ A lab's grader sends the files of a trial to the solution's process, which may n
 the path under which they are mounted here, and runs as it does with files.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Callable, Iterator, Mapping

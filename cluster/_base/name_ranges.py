@@ -1,7 +1,5 @@
 """Writes long lists of hosts or machines as ranges, such as `worker-0..worker-299`, and reads such ranges."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 

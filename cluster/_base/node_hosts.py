@@ -1,7 +1,5 @@
 """Names the kubelet and the proxy of a node: kubelet-1 runs on worker-1, and kubelet-m1 on master-1."""
 
-from __future__ import annotations
-
 import re
 
 NODE_COMPONENTS = ("kubelet", "proxy")

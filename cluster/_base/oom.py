@@ -1,7 +1,5 @@
 """Chooses the container that Linux kills when a node has no memory left."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TypeVar
 

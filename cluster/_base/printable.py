@@ -1,7 +1,5 @@
 """Keeps text that comes from users and their programs from acting on a terminal or reordering a page."""
 
-from __future__ import annotations
-
 import re
 
 _ACTIVE = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")

@@ -1,7 +1,5 @@
 """The command lines that messages and reports suggest, in a form that can be pasted into the user's shell."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

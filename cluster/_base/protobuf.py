@@ -1,7 +1,5 @@
 """Writes the wire format of Protocol Buffers (protobuf.dev: Encoding)."""
 
-from __future__ import annotations
-
 LENGTH = 2
 """The wire type of a field whose length comes before it."""
 _SMALL = tuple(bytes((number,)) for number in range(0x80))

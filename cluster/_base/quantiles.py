@@ -1,7 +1,5 @@
 """Quantiles by nearest rank: always one of the values that were measured."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

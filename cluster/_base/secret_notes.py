@@ -3,8 +3,6 @@
 The parts that learn values lie far below the command line, and must not know it. They leave a note here, which has no
 effect unless a command is `collecting`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 

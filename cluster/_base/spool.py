@@ -5,8 +5,6 @@ It consists of blocks of equally many items. Within a block the items are groupe
 journal's record, so that a reader of a few keys does not have to load the rest.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import tempfile

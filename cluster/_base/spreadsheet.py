@@ -1,7 +1,5 @@
 """Writes rows as CSV in which a spreadsheet takes no text for a formula."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 Value = str | int | float | bool | None

@@ -8,8 +8,6 @@ The user's own folders stay as they are: those that an option such as `--out` na
 which the user has linked `.capstan`.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat
@@ -65,7 +63,7 @@ def refuse_foreign(path: Path) -> None:
     for look in (os.lstat, os.stat):
         try:
             found = look(path)
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             continue
         except PermissionError:
             refuse_foreign(path.absolute().parent)  # another account's `.capstan` cannot be entered

@@ -4,8 +4,6 @@ A new cluster is never searched for: it is made in the folder itself. The client
 so it imports only what is loaded anyway.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

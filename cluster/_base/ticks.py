@@ -4,8 +4,6 @@ Most of what an idle process costs is waking up, and the store makes writes that
 processes of a cluster share one monotonic clock, so it is enough that each works at the multiples of its period.
 """
 
-from __future__ import annotations
-
 _EARLY = 0.002
 """A timer may fire this many seconds before its tick, which must not come a second time then."""
 

@@ -1,7 +1,5 @@
 """Checks that a cluster's components can follow the timers that its user has set, for every entrance."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any

@@ -4,8 +4,6 @@
 what the user has set, and the profile gives the rest.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import difflib
 import math

@@ -1,7 +1,5 @@
 """Walks and syncs whole trees of files, such as the layers of an image."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

@@ -3,8 +3,6 @@
 250ms  10s  1m30s  1.5 s  2min  5 (seconds)        30%  0.3        64KB  1MiB  1Mbit (an eighth of a megabyte)  512
 """
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 

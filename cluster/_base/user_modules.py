@@ -3,8 +3,6 @@
 Own hosts and the solutions of labs both get one `UserModules` for each boot of each host.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import sys

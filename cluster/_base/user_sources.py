@@ -1,7 +1,5 @@
 """Remembers which versions of the user's files this process has run, so that a repetition can tell of a change."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,8 +1,6 @@
 """Does once, in the template of many clusters (cluster/_world/proc/supervisor/template.py), what their processes would
 each do at their start. A single cluster leaves it to them, since its boot would wait for all of it."""
 
-from __future__ import annotations
-
 import importlib
 from contextlib import suppress
 

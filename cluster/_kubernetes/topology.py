@@ -3,8 +3,6 @@
 Components are named by strings and not imported: each world loads them from a `Spec`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass, fields
 from pathlib import PurePath

@@ -4,8 +4,6 @@ An old path names the very module that lies in a wing today, so patches and `is`
 no warning, since the new path is private. A module that is gone altogether is made from its row in `names`, and warns.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Sequence

@@ -17,8 +17,6 @@ Adapters are imported when they are first used. Other programs pay one look into
 imported, and one call more where arguments changed. Compiled classes are left as they are.
 """
 
-from __future__ import annotations
-
 import functools
 import importlib.util
 import inspect

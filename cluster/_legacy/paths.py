@@ -1,7 +1,5 @@
 """Where the packages and modules of earlier releases lie today. These functions only translate dotted names."""
 
-from __future__ import annotations
-
 _WINGS = {
     "cluster._base": "addresses backoff compiled config documents durable errors framing program quantiles units",
     "cluster._world": "rpc rpc_batching stream wire",

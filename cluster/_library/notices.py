@@ -1,7 +1,5 @@
 """The one place where the library writes to the terminal: what the user should know although the work goes on."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

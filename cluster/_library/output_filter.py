@@ -3,8 +3,6 @@
 Runs, verdicts and answers are masked as values before they are worded (`history.secret_values`). This filter catches
 what takes another way, such as an error that quotes an argument. It costs nothing while no value is known."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import TYPE_CHECKING
@@ -52,5 +50,5 @@ class OutputFilter:
 def _is_json(text: str) -> bool:
     try:
         return isinstance(json.loads(text), dict | list)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False

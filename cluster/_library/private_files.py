@@ -1,7 +1,5 @@
 """Writes the files that would not work with a mask, such as a scenario, and keeps their secrets private."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Iterator

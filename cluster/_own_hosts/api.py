@@ -1,7 +1,5 @@
 """Gives the user's hosts Kubernetes' API, through the client and the informer that the controllers use."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """The component of a host that runs a function of the user's."""
 
-from __future__ import annotations
-
 import asyncio
 import traceback
 from collections.abc import Mapping

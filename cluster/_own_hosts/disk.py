@@ -1,7 +1,5 @@
 """Gives the user's hosts the part of a component's disk that a program needs."""
 
-from __future__ import annotations
-
 import re
 
 from cluster._base.errors import UsageError

@@ -3,8 +3,6 @@
 `sum(itertools.count())` is a loop in C. It has no rounds that `rewriting` could count, and it heeds no signal.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator
 from types import SimpleNamespace

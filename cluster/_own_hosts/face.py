@@ -1,7 +1,5 @@
 """Defines `capstan.Host`, which is all that a user's function may use. Its public names are promised for ever."""
 
-from __future__ import annotations
-
 import asyncio
 import difflib
 import json

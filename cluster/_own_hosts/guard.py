@@ -1,7 +1,5 @@
 """Watches the user's code during one boot of its host. `rewriting` puts the calls of these methods into that code."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from types import CoroutineType, TracebackType

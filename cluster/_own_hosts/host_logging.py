@@ -4,8 +4,6 @@ Simulated hosts share an interpreter with each other and with the user's program
 the real root logger. They import the real module, apart from a root logger and the functions that use it.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from types import FunctionType, ModuleType

@@ -5,7 +5,6 @@ in which each function that was defined beside it has guarded code, and each cla
 All other values are shared. A function whose source Python has not kept runs without the calls of the guard.
 """
 
-from __future__ import annotations
 import __future__
 
 import ast

@@ -1,7 +1,5 @@
 """The messages that a host has got and not yet received, and the tasks that wait for one."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Sequence

@@ -6,8 +6,6 @@ even share of that. For example, twenty simulated hosts leave messages unreceive
 128 MiB when each has 6.4 MiB, and so they end then. If only one of them does it, it ends at 64 MiB, as a process would.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Executes the user's file anew for each boot of a host, so that no global variable is shared or outlives a crash."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import difflib

@@ -1,7 +1,5 @@
 """Reports an exception at the user's own lines, without Capstan's frames."""
 
-from __future__ import annotations
-
 import sys
 import traceback
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the lines of the user's files that use real time, chance, threads or sockets, which no seed repeats."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
@@ -21,7 +19,7 @@ def unrepeatable_uses(files: Iterable[str]) -> tuple[str, ...]:
     for path in paths:
         try:
             modules, uses = _read(memory_folders.read_bytes(path))
-        except (OSError, SyntaxError, ValueError):
+        except OSError, SyntaxError, ValueError:
             continue  # loading the file reports that
         for module in modules:
             beside = file_beside(path.parent, module.partition(".")[0])

@@ -4,8 +4,6 @@ The simulator runs all hosts in one thread, which may not be the main one, so no
 its rounds also ends it at the same point on every machine.
 """
 
-from __future__ import annotations
-
 import ast
 from typing import TypeVar
 

@@ -4,8 +4,6 @@ A rule runs in the run's own process, since it is asked at every change. It gets
 so an endless loop ends at its line.
 """
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import inspect

@@ -5,8 +5,6 @@ bytes, and a call that changes nothing costs one packing and one comparison. A l
 its bytes too, and only its new items are unpacked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

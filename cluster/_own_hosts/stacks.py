@@ -1,7 +1,5 @@
 """Reads from the stack of a thread whose code it is running."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from types import FrameType, TracebackType

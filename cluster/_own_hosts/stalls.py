@@ -11,8 +11,6 @@ For example, a laptop sleeps for an hour while a host computes. The next sample 
 one pause. Or the host gets a tenth of a core: then its time in the kernel's queue outweighs the pauses.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Gives the user's hosts the store with text for keys and values, through the client that the apiservers use."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 from collections.abc import AsyncIterator, Callable, Collection

@@ -18,8 +18,6 @@ a computation but not a wait. So hosts run in an `ExpendableThread` there. Its c
 and leaves the thread behind.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import math

@@ -1,8 +1,6 @@
 """The host's side of a workload with `client: {hosts: KIND}`: it finds the line of a wrong answer, and the kinds of
 operations for which the user's code never asks. execution/workloads/own_calls.py is the clients' side."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Collection, Sequence

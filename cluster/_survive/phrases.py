@@ -1,7 +1,5 @@
 """Groups names, and puts lists of them into a sentence."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 

@@ -1,7 +1,5 @@
 """Raises several errors as one, so that a user mends all of them before the next try."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._base.errors import UsageError

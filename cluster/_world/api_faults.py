@@ -1,7 +1,5 @@
 """What the API faults in force do to one request, to the watch cache and to one event of a watch."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase

@@ -8,8 +8,6 @@ A search chooses when a message is sent. A user chooses on a stopped cluster, so
 is under way already. It then goes by the name of its sending.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from typing import Any, NamedTuple

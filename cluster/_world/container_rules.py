@@ -4,8 +4,6 @@ The fork server applies them to real containers (`proc/supervisor/container_faul
 own (`nodes/_runtime/simulated_faults.py`). A count is (container, what happened to it, hit, passed).
 """
 
-from __future__ import annotations
-
 import errno
 import posixpath
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """What the disk faults in force do to one sync of one file, in both worlds."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Rules are frozen dataclasses because they cross process boundaries. `ruleset.py` has those in force and composes them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, fields, replace
 from fnmatch import fnmatchcase

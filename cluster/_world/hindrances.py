@@ -3,8 +3,6 @@
 The first hit is noted at once. Later notes are also written by hits, so no timer runs for them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
 

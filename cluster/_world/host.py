@@ -1,7 +1,5 @@
 """Everything that a component may use: its `Host`. The package's docstring has the contract."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random

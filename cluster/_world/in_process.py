@@ -1,7 +1,5 @@
 """Clusters that are served inside this very process, as in a browser, which has neither sockets nor other processes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Protocol

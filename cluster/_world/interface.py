@@ -1,8 +1,6 @@
 """Everything that a scenario may do to hosts and machines: the `World` interface. Components come by name, as a
 `Spec`."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -8,8 +8,6 @@ A record is an array [time, lamport, host, boot, event, data...]:
     others   [t, lamport, host, boot, event, {...}]     boot, crash, exit, role, ... (`Host.note`)
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
@@ -74,7 +72,7 @@ class Reader:
         for payload in self._frames.feed(data):
             try:
                 found.append(tuple(unpack(payload)))
-            except (WireError, TypeError):
+            except WireError, TypeError:
                 self._damaged = True
                 break
         return found

@@ -1,7 +1,5 @@
 """Journals as text: an event in words for the log of a process, and whole records for `logs --journal`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
@@ -145,7 +143,7 @@ def describe(event: str, data: Data) -> str:
         words = found[1]
         try:
             return words.format_map(data) if isinstance(words, str) else words(data)
-        except (KeyError, ValueError, TypeError):
+        except KeyError, ValueError, TypeError:
             pass
     return " ".join([event, *(f"{key}={value!r}" for key, value in data.items())])
 

@@ -1,8 +1,6 @@
 """The `Host` of a component in a member of a federation. It has the member's own names, so that the component runs as
 in a cluster that stands alone."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import lru_cache, partial

@@ -1,7 +1,5 @@
 """A world under the names of one member of a federation, so that what acts on a cluster acts on that member."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Chooses messages by their two ends and their kind, as an expression of tcpdump does."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
 from typing import NamedTuple

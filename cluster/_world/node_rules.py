@@ -1,7 +1,5 @@
 """The faults that a node's kubelet applies itself, in every world, as that kubelet sees them."""
 
-from __future__ import annotations
-
 from typing import TypeVar
 
 from cluster._world.api_faults import ApiFaultInjector

@@ -1,7 +1,5 @@
 """These values say what a power cut is to do to the volumes of containers, and what it has done."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -10,8 +10,6 @@ For example, a controller manager cannot renew its Lease for ten seconds. It rec
 and ends with the code 1. A second later its next boot begins with empty caches, as a new candidate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from cluster._base.config import Timing

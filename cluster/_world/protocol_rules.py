@@ -1,7 +1,5 @@
 """Faults on the DNS lookups and the HTTP messages of pods, as rules. Only the data path applies them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import ClassVar

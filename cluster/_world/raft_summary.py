@@ -4,8 +4,6 @@ The bodies are those of store/codec.py. The numbers are in a note just before th
 the ten fields of that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The events of the journal that explain something. A cluster keeps them longer than its messages."""
 
-from __future__ import annotations
-
 from cluster._world.decisions.values import CHANGE, DECISION
 from cluster._world.hindrances import HINDERED
 from cluster._world.retransmission import AWAITS_RETRANSMISSION

@@ -10,8 +10,6 @@ world knows the closed ports, and the caller's side works out the machine's answ
 Both answers are cut, lost and delayed by the rules for messages from that host. The caller's timeout then decides.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from random import Random

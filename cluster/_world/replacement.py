@@ -1,7 +1,5 @@
 """A component of the user's in the place of one of ours (`up --replace`)."""
 
-from __future__ import annotations
-
 import difflib
 import importlib
 import inspect
@@ -84,7 +82,7 @@ def _with_face(config: Config, file: str, function: str) -> Component:
 def _is_component(function: Any) -> bool:
     try:
         inspect.signature(function).bind("host", "config")
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     return inspect.iscoroutinefunction(function)
 

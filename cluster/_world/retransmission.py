@@ -19,8 +19,6 @@ entries is given up at 29 s and that of heartbeats at 34 s. From then on the fol
 follower only at TCP's retransmission at 52 s. Had the leader itself been cut off, the writes would not have mattered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf

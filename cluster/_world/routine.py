@@ -8,8 +8,6 @@
 The classes here leave out nothing. Only a simulation with `skipRoutine` has others (sim/routine.py).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from math import inf

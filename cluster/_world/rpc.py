@@ -29,8 +29,6 @@ items of a stream are kind + ".item", one item for several streams of a host kin
 `stream.ping` with the ids of its streams, and `stream.close` when it leaves.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ A single request of a turn is a plain one ("KIND", answered by "KIND.reply"), an
 kind gets its requests one by one. A batch is one message to the network: it is lost, delayed or repeated as a whole.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any, Final
@@ -72,7 +70,7 @@ class BatchingClient:
             while start < len(bodies):
                 try:
                     end = _batch_end(bodies, start)
-                except (TypeError, ValueError, OverflowError):
+                except TypeError, ValueError, OverflowError:
                     end = start + 1  # one of them cannot be packed: each goes alone, and only that one fails
                 self._send_part(batch, bodies[start:end], waiters[start:end])
                 start = end

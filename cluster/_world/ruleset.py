@@ -4,8 +4,6 @@ Rules apply in the order of their installation. A message starts as one delivery
 maps the deliveries to new ones. Without any delivery the message is dropped, by the rule that took the last one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from random import Random

@@ -12,8 +12,6 @@ For example, a host shows `term=1, log=["a"]` and then `term=2, log=["a", "b"]`.
 A value that was read is never changed in place. So an earlier state can be kept without a copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 

@@ -4,8 +4,6 @@ The server marks such an answer with `ALIVE`, and both ends then leave out their
 that an item or a close was lost. So none is marked while a rule of a fault is in force, or soon after.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 from typing import Final

@@ -8,8 +8,6 @@ A machine can also *stand still*, as a laptop does that sleeps. Its processes th
 timers expire together afterwards. The only sign of that is that the sample itself comes late.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 STARVED = "starved"

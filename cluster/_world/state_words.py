@@ -1,7 +1,5 @@
 """Shown values as text: short for a verdict, and exact for a target or a condition."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

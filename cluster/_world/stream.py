@@ -6,8 +6,6 @@ A server that has ended a stream, dropped it or restarted serves a late copy of 
 Such a second *serving* may divide its output into other items, so a reader takes the items of one serving only.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence

@@ -5,8 +5,6 @@ has the timer's `name` and what it is `about`. While it runs, the note also has 
 that it had in `all`. All timers of a host end with its process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, NamedTuple
 

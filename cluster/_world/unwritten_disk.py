@@ -1,7 +1,5 @@
 """The writing half of a disk that is only looked at. Whatever its reader would repair or write is ignored."""
 
-from __future__ import annotations
-
 
 class IgnoresWrites:
     def try_sync(self, name: str) -> bool:

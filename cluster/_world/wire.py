@@ -1,7 +1,5 @@
 """Envelopes as msgpack frames and back, with a version and limits."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final

@@ -4,8 +4,6 @@ The built-in controllers give their reasons in a write's `decision` and a plan's
 left out, and neither counts when plans are compared.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """All that a student's raft core imports: the product's messages, and its `Stored` and `Ready` with fewer fields."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """The cluster of the pytest fixture: a `capstan.Cluster` that can be reset to the objects that it has kept."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Coroutine, Sequence

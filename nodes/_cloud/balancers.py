@@ -1,7 +1,5 @@
 """The cloud's load balancers: their addresses, and the nodes that pass their health checks."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection
 from ipaddress import IPv4Network

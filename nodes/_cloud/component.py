@@ -3,8 +3,6 @@
 The journal gets "balancer" {"service", "ip", "nodes"} when the nodes that get a balancer's connections change.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ yet.
 Kubernetes: kubelet admission. A pod that does not fit is rejected for good: Failed, reason OutOfcpu, OutOfpods, ...
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -127,7 +125,7 @@ def _holds(expression: Mapping[str, Any], values: Mapping[str, str]) -> bool:
     if operator in ("Gt", "Lt"):
         try:
             mine, limit = int(values[key]), int(wanted[0])
-        except (KeyError, ValueError, IndexError):
+        except KeyError, ValueError, IndexError:
             return False
         return mine > limit if operator == "Gt" else mine < limit
     present = key in values

@@ -1,7 +1,5 @@
 """What a kubelet leaves on its machine for the next one: the boot's ID, and the last address that a pod has got."""
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from contextlib import suppress

@@ -5,8 +5,6 @@
 reports the disks in use; `eviction` ends pods when the node runs short.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

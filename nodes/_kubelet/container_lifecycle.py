@@ -1,8 +1,6 @@
 """Starts a container, from its image to running, and stops it: preStop hook, SIGTERM, and SIGKILL when its grace is
 over."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """What all parts of a running kubelet share."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Records the kubelet's decisions about one pod, and keeps track of the faults that have met its containers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Protocol
 

@@ -3,8 +3,6 @@
 They follow from the same facts as the pod's actions. `decision_log.py` records them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, NamedTuple
 

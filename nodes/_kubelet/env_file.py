@@ -1,7 +1,5 @@
 """Reads a variable from a file for `fileKeyRef`: lines of NAME='value', as a shell would read them."""
 
-from __future__ import annotations
-
 import re
 
 MAX_BYTES = 1 << 20

@@ -3,8 +3,6 @@
 Kubernetes: "Define Environment Variables", "Dependent Environment Variables", "Downward API".
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -4,8 +4,6 @@ All else follows from that, as in Kubernetes. Without probes such a container is
 Its `command`, and the commands of its probes and hooks, are not in that image.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Protocol

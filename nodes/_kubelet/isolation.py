@@ -1,7 +1,5 @@
 """What a pod's spec says about a container's namespaces: its names, its user and its rights."""
 
-from __future__ import annotations
-
 from cluster._base.addresses import CLUSTER_DOMAIN
 from cluster._kubernetes.api.meta import name_of, namespace_of
 from nodes._kubelet.observed_state import Object

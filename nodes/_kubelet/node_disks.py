@@ -6,8 +6,6 @@ Rule 2: it stays in volumesInUse until the containers of its pods have ended. Af
         before the disks of all containers that were found are known.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 
@@ -125,7 +123,7 @@ class NodeDisks:
                     await self._wait_for_report()
                     await self._report()
                 await self._discard()
-            except (StatusError, RuntimeFailure):
+            except StatusError, RuntimeFailure:
                 failures += 1
                 await asyncio.sleep(Backoff(timing.pod_sync, timing.node_status_update).delay(failures))
             else:

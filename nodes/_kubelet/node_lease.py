@@ -1,7 +1,5 @@
 """Renews the node's Lease in kube-node-lease, by the rules of Kubernetes' lease controller (component-helpers)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from random import Random

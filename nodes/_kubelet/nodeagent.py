@@ -4,8 +4,6 @@ As in Kubernetes, the kubelet compares the status at each interval with the Node
 after a cut the node is Ready again only at the first interval after that watch has caught up, however fresh its Lease.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Kubernetes: "Node Status". What others add to a Node (taints, more labels, other conditions) stays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction

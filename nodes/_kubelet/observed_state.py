@@ -1,7 +1,5 @@
 """What a kubelet knows about the containers of one pod, and how each event changes it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal

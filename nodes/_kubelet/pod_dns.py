@@ -1,7 +1,5 @@
 """A pod's host name, and what Kubernetes writes to its resolv.conf, as variables for the runtime."""
 
-from __future__ import annotations
-
 from cluster._base.addresses import CLUSTER_DOMAIN
 from cluster._kubernetes.api.meta import name_of, namespace_of
 from nodes._kubelet.observed_state import Object

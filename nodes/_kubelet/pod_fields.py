@@ -4,8 +4,6 @@ A field is in `DONE`, in `REFUSED` or in a row of `GAPS`. A test holds these tab
 the remarks of `explain`, and against the table in docs/reference/pod-fields.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

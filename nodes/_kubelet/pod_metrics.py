@@ -6,8 +6,6 @@ The page is /metrics at the first port of the pod; the annotations prometheus.io
 others. Series of one name are added up; `labels` is a selector for them. A pod without the metric has no value.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable
@@ -67,7 +65,7 @@ class PodMetricsReader:
                     return series_sum(await _get(pipe, path), metric, labels)
                 finally:
                     pipe.close()
-        except (RuntimeFailure, OSError, TimeoutError):
+        except RuntimeFailure, OSError, TimeoutError:
             return None
 
 

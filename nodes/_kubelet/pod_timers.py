@@ -9,8 +9,6 @@ Kubernetes relists all pods of a node together. Here a pod's relists count from 
 phases that it can meet there. So equal pods take equal times.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable

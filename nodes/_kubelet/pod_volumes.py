@@ -4,8 +4,6 @@ Kubernetes: the kubelet's volume manager. What cannot be mounted is an Event Fai
 A volume whose source goes away keeps its files.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

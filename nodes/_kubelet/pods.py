@@ -1,7 +1,5 @@
 """The pods of this node: a worker for each, which gets the events of the watch and of the runtime."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

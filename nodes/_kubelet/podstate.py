@@ -6,8 +6,6 @@
 again after the next event, or at `actions.wake_at`. Without new facts no action comes twice.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field

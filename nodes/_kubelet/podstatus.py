@@ -3,8 +3,6 @@
 Kubernetes: PodStatus. Conditions of others (PodScheduled, readiness gates) stay as they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs one pod: records events as facts, computes actions from them (podstate.py), and carries these out."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -11,8 +11,6 @@ arrived. The stream ends when both sides have ended. Errors: NotFound (no such p
 network's error).
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 from typing import Any

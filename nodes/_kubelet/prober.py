@@ -1,7 +1,5 @@
 """Makes the probes of a running container, each when it is due."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ two do not run. `failureThreshold` failures in a row turn an outcome to failure,
 success.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Literal

@@ -8,8 +8,6 @@ The first request takes the pod from its worker for good. Its status stays as it
 There is no back-off and no period between probes, and so a start costs little more than the program needs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ Kubernetes: "Resize CPU and Memory Resources assigned to Containers". After a re
 resources from the status that it wrote, and decides again.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

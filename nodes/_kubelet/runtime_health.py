@@ -5,8 +5,6 @@ status every five seconds. When the last answer is 30 s old it gives up: it sync
 ready. Its Lease does not depend on any of this.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

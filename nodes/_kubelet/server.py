@@ -15,8 +15,6 @@ Errors: NotFound (no such pod, container or log here), BadRequest (the container
 Timeout (an exec that did not end; it was killed), ServiceUnavailable (the runtime cannot be reached).
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

@@ -3,8 +3,6 @@
 The rule `NodeShutdown` stands for logind's announcement, and its count for the release of the kubelet's lock.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -9,8 +9,6 @@ with the container's start.
 cpu is in cores, memory in bytes, times in seconds.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

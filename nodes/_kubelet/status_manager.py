@@ -4,8 +4,6 @@ As in Kubernetes, a new status is written at once. A status that another client 
 waits for the kubelet's next periodic pass. So the pods of a returning node become Ready together, and not with it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import suppress

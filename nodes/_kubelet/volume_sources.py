@@ -1,7 +1,5 @@
 """Reads from the API what the volumes of pods are made of: ConfigMaps, Secrets, tokens, claims and their volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 

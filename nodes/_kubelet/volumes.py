@@ -4,8 +4,6 @@ It knows emptyDir, hostPath, image, configMap, secret, downwardAPI, projected (t
 MissingReference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

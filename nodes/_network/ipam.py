@@ -3,8 +3,6 @@
 Times are the caller's, in seconds.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from ipaddress import IPv4Network, ip_address
 from itertools import chain

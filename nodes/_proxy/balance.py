@@ -1,7 +1,5 @@
 """Chooses the endpoint of a new connection: by a scheduler, or the one that the client had before."""
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict
 from random import Random
 from zlib import crc32

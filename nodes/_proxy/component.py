@@ -5,8 +5,6 @@ When the ready addresses of a Service change in this node's table, it records "e
 {"policy": "ns/name", "spec": a hash, or "" once it is deleted}.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """kube-proxy's one decision, as `capstan why` reads it."""
 
-from __future__ import annotations
-
 from cluster._world.decisions.values import Decision, Saw
 
 

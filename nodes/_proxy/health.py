@@ -1,7 +1,5 @@
 """Serves the healthCheckNodePort of Services: 200 if this node has a ready pod of theirs, else 503."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import ExitStack, closing, suppress

@@ -4,8 +4,6 @@ The student's table says which endpoints each port of a Service has. Ours adds w
 external addresses, traffic policies, hints and terminating endpoints. The balancer runs in the data path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from dataclasses import asdict, dataclass, replace

@@ -1,7 +1,5 @@
 """A student's balancer (lab 10) in the data path, where each connection's endpoint is chosen."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Mapping

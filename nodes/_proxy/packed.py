@@ -5,8 +5,6 @@ apiserver, it has a watch of its own, whose messages meet the fault like any oth
 one's revision, so a fault that names a thousand proxies causes no list and no copy of the table.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._kubernetes.api.meta import revision_of

@@ -1,7 +1,5 @@
 """Keeps a node's rules and policies in the data path, as kube-proxy does in a kernel: they outlast the proxy."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

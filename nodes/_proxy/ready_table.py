@@ -4,8 +4,6 @@ A table can be branched for a proxy that gets a watch of its own. A branch holds
 tables that reach the same state of a Service share one copy of it.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The messages for a container that runs without its real image."""
 
-from __future__ import annotations
-
 from cluster._containers.images.entry_point import is_absent
 
 

@@ -1,8 +1,6 @@
 """CPU time and memory of containers, from /proc: each container leads a session of processes. Without /proc all is
 0."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping
 from contextlib import suppress
@@ -49,6 +47,6 @@ def _stat(pid: int) -> list[str]:
     """/proc/PID/stat from the state on (proc(5): field 3); [] if the process has ended."""
     try:
         text = Path(f"/proc/{pid}/stat").read_text()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return []
     return text[text.rindex(")") + 2 :].split()

@@ -4,8 +4,6 @@ The first session of a container with stdinOnce (`kubectl run -i`) gets its earl
 over before the client has attached. A container without stdin ignores input, as in Kubernetes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -5,8 +5,6 @@ volume that is mounted at /etc/app is a symbolic link HOME/etc/app, and the abso
 Read-only mounts are not enforced. `volume_folders.py` has the volumes themselves.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterable, Iterator
@@ -79,7 +77,7 @@ class ContainerFiles:
         """Returns what was given to `keep`, or the defaults if that cannot be read."""
         try:
             data = unpack((self.of(key) / SPEC).read_bytes())
-        except (OSError, WireError):
+        except OSError, WireError:
             return Kept()
         return Kept.from_data(data) if isinstance(data, dict) else Kept()
 

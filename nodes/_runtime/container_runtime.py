@@ -5,8 +5,6 @@ container's folder has `layer`, into which it writes, the overlay's `work`, and 
 as `hosts`. The first two are removed when the container ends.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import resource
@@ -325,7 +323,7 @@ def _signal_number(name: str) -> int:
     base, _, offset = name.upper().removeprefix("SIG").partition("+")
     try:
         return int(base or 0) if base.isdecimal() or not base else signal.Signals[f"SIG{base}"] + int(offset or 0)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise RuntimeFailure("CreateContainerError", f"the stop signal {name!r} is unknown") from None
 
 

@@ -1,7 +1,5 @@
 """The containers of one node as its runtime knows them, from the fork server's list and events and from their files."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Callable

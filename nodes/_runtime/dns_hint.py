@@ -1,7 +1,5 @@
 """Explains a resolver's error in the output of a pod that does not ask kube-dns."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Finds the message in the status of a container that has ended."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Keeps how containers ended in their folders, because the fork server's list of them ends with `down`."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import astuple
 

@@ -4,8 +4,6 @@ Containers survive their kubelet, and `open` finds them again. A container above
 CPU is limited only in a delegated cgroup.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal as signals

@@ -1,7 +1,5 @@
 """One call of grpc.health.v1.Health/Check, over HTTP/2 without TLS."""
 
-from __future__ import annotations
-
 import asyncio
 
 from h2.exceptions import H2Error

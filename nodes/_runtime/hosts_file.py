@@ -1,7 +1,5 @@
 """Writes the text of /etc/hosts, for a pod and for a node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 _LOCALHOST = (("127.0.0.1", ("localhost",)), ("::1", ("localhost", "ip6-localhost", "ip6-loopback")))

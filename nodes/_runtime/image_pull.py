@@ -1,7 +1,5 @@
 """Which images exist, and a node's copies of those that were built."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Sequence
@@ -67,7 +65,7 @@ class ImageSource:
             return ""
         try:
             alike = [each for each in Registry(self.registry).references() if each.name == reference.name]
-        except (UsageError, OSError):
+        except UsageError, OSError:
             return ""
         names = [str(each) for each in alike if each != reference and (not only_real or self.real(each))]
         return f"; did you mean {' or '.join(names[:5])}, which you have here?" if names else ""
@@ -76,7 +74,7 @@ class ImageSource:
         """Returns the registry's image of that name if it is a real one, and whole."""
         try:
             found = Registry(self.registry).find(reference) if self.registry else None
-        except (UsageError, OSError):
+        except UsageError, OSError:
             return None
         return found if found is not None and found.config.layers else None
 
@@ -94,7 +92,7 @@ class NodeImages:
         reference = reference_of(image)
         try:
             return None if reference is None else self._copies.find(reference)
-        except (UsageError, OSError):  # a damaged copy is pulled again
+        except UsageError, OSError:  # a damaged copy is pulled again
             return None
 
     def is_outdated(self, image: str) -> bool:
@@ -133,7 +131,7 @@ class NodeImages:
         try:
             if registry.find(reference) is not None:  # what was loaded or built is never replaced
                 return policy == "Always" and not reference.digest and registry.was_pulled(reference)
-        except (UsageError, OSError):
+        except UsageError, OSError:
             return True
         return policy == "Always" or self.find(str(reference)) is None
 

@@ -1,7 +1,5 @@
 """Describes the mounts that come from images: a pod's volumes of the kind `image`, and an image's own VOLUMEs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from cluster._containers.images.registry import StoredImage

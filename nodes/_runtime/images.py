@@ -4,8 +4,6 @@ A command in a manifest is the image's file or the system's command of that name
 that started the cluster.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

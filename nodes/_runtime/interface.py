@@ -1,7 +1,5 @@
 """The interface between the kubelet and a container runtime: Kubernetes' CRI, cut down to one container per call."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal, Protocol

@@ -1,7 +1,5 @@
 """What a runtime writes down about a container at its start, so that a restarted kubelet can take it over."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any

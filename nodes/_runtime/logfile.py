@@ -3,8 +3,6 @@
 Lines have no times of their own; a file beside the log has them (`logtimes.py`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time
@@ -26,7 +24,7 @@ TIMES = ".times"
 
 async def read_log(
     path: Path, query: LogQuery, live: Callable[[], bool], poll: float = POLL_INTERVAL, offset: int = 0
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     """Chunks of the current file, oldest first; with `follow` also of later ones, until `live()` is false and
     everything is read. Nothing before `offset` of the current file is read."""
     try:

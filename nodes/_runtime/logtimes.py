@@ -5,8 +5,6 @@ two. Records have 16 bytes: size and nanoseconds since 1970, little-endian
 (cluster/_world/proc/supervisor/log_timestamps.py).
 """
 
-from __future__ import annotations
-
 import struct
 from bisect import bisect_left
 from datetime import UTC, datetime

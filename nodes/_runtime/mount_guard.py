@@ -5,8 +5,6 @@ the machine's, so `rm /data/*` would delete the user's files. The guard reads th
 sandbox: it does not see a path that a program computes, or reads from a file.
 """
 
-from __future__ import annotations
-
 import os
 import posixpath
 import re

@@ -4,8 +4,6 @@ Kubernetes: a status from 200 to 399 is success; redirects to the same host are 
 certificates of https are not verified.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

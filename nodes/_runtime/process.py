@@ -6,8 +6,6 @@ One allocation far beyond a container's memory limit fails (RLIMIT_DATA). A cont
 files. Its environment has Capstan's own variables and those of its image and its manifest, but none of the user's.
 """
 
-from __future__ import annotations
-
 import asyncio
 import pty
 import resource

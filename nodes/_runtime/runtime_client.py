@@ -1,8 +1,6 @@
 """The connection to the fork server, which runs the containers. The requests are in
 `cluster/_world/proc/supervisor/container_protocol.py`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

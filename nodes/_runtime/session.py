@@ -1,7 +1,5 @@
 """An interactive command in a container, with pipes or a terminal. See `nodes._runtime.interface.Session`."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

@@ -6,8 +6,6 @@ host's disk, so containers survive their kubelet, but not their machine's power-
 ended by itself survives both, or a Job that has succeeded would run again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections import Counter

@@ -1,7 +1,5 @@
 """Gives a simulated container its place on its machine's CPU (cluster/_world/cpu)."""
 
-from __future__ import annotations
-
 from cluster._base.errors import UsageError
 from cluster._containers.simulated.request_cost import request_cost
 from cluster._world.cpu.machine import MachineCpu, Server

@@ -1,7 +1,5 @@
 """Applies the rules for containers (cluster/_world/container_rules.py) to those of a simulated runtime."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from cluster._base.cluster_names import in_world

@@ -1,7 +1,5 @@
 """Sessions and connections of simulated containers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 

@@ -6,8 +6,6 @@ cpu and memory are those of the whole pod; every other name is a metric on its p
 `stages.py` counts.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api import meta, own_metadata

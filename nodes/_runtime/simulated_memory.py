@@ -1,7 +1,5 @@
 """Plays the kernel for simulated containers: it says which one is killed for its memory, and when to look again."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 

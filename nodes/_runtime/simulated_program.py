@@ -1,7 +1,5 @@
 """The program of a simulated container: the user's row of `stages` if there is one, or else the manifest's model."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The volumes of simulated containers, which neither read nor write: always there, and empty."""
 
-from __future__ import annotations
-
 from nodes._runtime.interface import Volume
 
 

@@ -5,8 +5,6 @@ crashes after 3 s, twice, and then runs on. For an image without a row, cluster/
 manifest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Commands that lessons expect in containers: scripts in the first folder of their PATH."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

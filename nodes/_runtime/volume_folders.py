@@ -8,8 +8,6 @@
 Files change all at once, as in Kubernetes: each is a link into `..data`, which is a link to the current version.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import os

@@ -4,8 +4,6 @@ EndpointSlices.
 A Service's rules are computed again when it, or one of its slices, changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
 from typing import Any

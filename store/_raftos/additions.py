@@ -3,8 +3,6 @@
 The package knows no snapshots, so its log always begins at entry 1. Here the log begins after `Log.base`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from store._raftos.overrides import Message, Method, Overrides

@@ -1,7 +1,5 @@
 """The configuration of a member of the engine `raftos-repaired`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.config import RAFTOS_REPAIRS, RAFTOS_SETTINGS

@@ -3,8 +3,6 @@
 They know what has changed since it was last taken, and the member appends just that to its write-ahead log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, TypedDict

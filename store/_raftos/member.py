@@ -4,8 +4,6 @@ The writes that wait become one command, when the command before it is committed
 the committed commands, and its services answer the clients. So a write is answered when its own entry is applied.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -4,8 +4,6 @@ Each member turns its own log into commands for Capstan's key space, entry by en
 The members then agree on one log in the usual way.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

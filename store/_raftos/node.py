@@ -1,7 +1,5 @@
 """One raftos `State` with its repairs. Messages go in; messages, entries to store and committed commands come out."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple

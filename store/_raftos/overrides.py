@@ -4,8 +4,6 @@ An override is a function that gets the object, the method that it overrides, an
 written as a function and not as a subclass, because each boot of a member has its own copy of the classes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeVar

@@ -9,8 +9,6 @@ would share. These parts of every copy are replaced:
     state.Timer                lets the member handle the exceptions of callbacks
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import importlib.util

@@ -4,8 +4,6 @@ The package gives no reasons. But each change of its role follows either from th
 from the one timer that can change that role. The rules are those that Capstan's own Raft records.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -8,8 +8,6 @@ scenario that shows each error.
 The repair `syncs` is in member.py, since it concerns the disk. additions.py has the attributes that raftos lacks.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from store._raftos.overrides import Message, Method, Overrides, run_now

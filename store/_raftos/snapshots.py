@@ -3,8 +3,6 @@
 A snapshot has only committed state, so the follower may take it from any member and in any term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

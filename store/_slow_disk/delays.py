@@ -13,8 +13,6 @@ applied at 2.5 s reaches the watches, and its writer, at 4.2 s. If a lease has e
 that commit too, until 6.2 s.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

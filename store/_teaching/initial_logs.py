@@ -1,7 +1,5 @@
 """Makes the entries of the logs that the options `logs` and `term` describe (cluster/_base/initial_logs.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._base.initial_logs import highest_term, read_logs

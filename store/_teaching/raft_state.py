@@ -1,7 +1,5 @@
 """The state that a member of our Raft shows, in the notes that added hosts use too (cluster/_world/shown_states.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

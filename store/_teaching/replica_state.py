@@ -1,7 +1,5 @@
 """The state that a replica of `eventual` shows, in the notes of added hosts (cluster/_world/shown_states.py)."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from heapq import nlargest

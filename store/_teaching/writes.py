@@ -4,8 +4,6 @@ A value is shown whole or not at all, because the filter of secrets would not re
 Kubernetes' objects are never shown.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._world.wire import unpack

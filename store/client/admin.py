@@ -8,8 +8,6 @@ A leader lists a change as soon as it is in its log, so the client also waits un
 Processes and files are the caller's part (cluster/_entrances/cli/store).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import suppress

@@ -10,8 +10,6 @@ One per host, on the host's `Rpc`.
 store/client/router.py has the rules of retrying.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from types import TracebackType
 from typing import Any, NamedTuple

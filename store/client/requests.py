@@ -4,8 +4,6 @@ Writes begin with term 0: `with_term` replaces it when the receiver is known. Th
 (store/server/commands.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 

@@ -12,8 +12,6 @@ A write names the term of the leader that it is sent to, and no other leader acc
 names term 0 and gets the present one from the refusal; so does a client whose leader is replaced.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from math import inf

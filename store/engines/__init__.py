@@ -3,8 +3,6 @@
 The cluster's spec names the engine. docs/course/cap.md compares what they guarantee.
 """
 
-from __future__ import annotations
-
 import importlib.util
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ read that goes back across a whole segment builds its index (key -> its version 
 the undoing a fast dict update.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Iterator

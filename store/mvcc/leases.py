@@ -3,8 +3,6 @@
 The leader decides when a lease has expired (`lessor.py`), and revokes it through the log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._base.errors import StatusError

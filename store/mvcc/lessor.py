@@ -7,8 +7,6 @@ A keep-alive may be answered only if the leadership was confirmed after it arriv
 has been replaced meanwhile would promise more than the new one grants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from heapq import heapify, heappop, heappush
 from math import inf

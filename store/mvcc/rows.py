@@ -17,8 +17,6 @@ A compare is [key, target, op, operand, end]. The responses:
     (TXN, revision, succeeded, responses)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

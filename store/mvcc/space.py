@@ -6,8 +6,6 @@ It keeps the newest version of each live key, and the history since the last com
 (`rows.py`); `get`, `range`, `txn` and `events_since` take and return values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from heapq import merge
 from math import inf

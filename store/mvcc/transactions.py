@@ -4,8 +4,6 @@ As in etcd all compares, also those of nested transactions, are evaluated before
 fail.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations

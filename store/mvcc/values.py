@@ -3,8 +3,6 @@
 `rows.py` has the form in which they are stored and sent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -6,8 +6,6 @@ snapshot gets the same sequence as all others (etcd: synced and unsynced watcher
 Watchers that have caught up and watch the same form a group, whose batch is made once, and can be packed once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from math import inf

@@ -13,8 +13,6 @@ Why leases stay safe: a lease is counted from the configured timeout alone (lead
 promises, and waits, at least that long; a longer promise breaks none.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from store.raft.config import Config

@@ -5,8 +5,6 @@ takes a configuration back. (To use it only once it is applied is unsafe: a majo
 entry that removes them without knowing that it is committed, and elect a second leader.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from cluster._base.errors import InvariantViolation

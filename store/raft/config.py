@@ -1,7 +1,5 @@
 """The configuration of a raft member: name, timing in seconds, limits; validated once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.errors import UsageError

@@ -4,8 +4,6 @@ The protocol calls these functions just before it acts, and never reads what the
 after its first commit, and neither does a campaign that fails as the one before it did.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

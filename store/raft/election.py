@@ -1,8 +1,6 @@
 """Elections: when to campaign, which candidate gets the vote, which terms are valid, and members that have no place in
 the configuration any more (thesis 3.3, 3.4, 3.6.1, 4.2.3, 9.6)."""
 
-from __future__ import annotations
-
 from store.raft import decisions, leader
 from store.raft.messages import (
     Append,

@@ -4,8 +4,6 @@ A reply that says that entries are here goes to the outbox, which waits until th
 at once.
 """
 
-from __future__ import annotations
-
 from cluster._base.errors import InvariantViolation
 from store.raft import decisions
 from store.raft.messages import Append, AppendReply, InstallSnapshot, SnapshotMeta, SnapshotReply

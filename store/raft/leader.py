@@ -5,8 +5,6 @@ What a turn brings is sent by one call of `send_to_followers` at its end, so tha
 of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import inf
 

@@ -6,8 +6,6 @@ The shell is writing the entries up to `writing`, and they are durable up to `st
 `applying`, and has applied those up to `applied`. A committed entry need not be stable here: a majority has it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Sequence

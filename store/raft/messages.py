@@ -4,8 +4,6 @@ Every message has `src`, `dst` (member names, which are bus addresses) and `term
 the disk that answers (store/raft/__init__.py has the reason). store/codec.py turns them into bytes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TypeAlias
 

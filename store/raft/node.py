@@ -14,8 +14,6 @@ node costs nothing:
         node.advance(ready); send ready.messages
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ replicate  it is known: Appends follow each other without waiting, up to a windo
 snapshot   the follower needs entries that the log no longer has: chunks of a file, up to a window of chunks
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -1,8 +1,6 @@
 """Majorities, of one set of voters or of two at once (joint consensus, 4.3): for votes, log indexes, read rounds and
 times of contact alike."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 from typing import TypeVar

@@ -5,8 +5,6 @@ that round or a later one. The lease (6.4.1) is counted from the opening of the 
 answered.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from math import inf
 from typing import TypeAlias

@@ -1,7 +1,5 @@
 """What one raft member knows, and its step back to follower. election.py, leader.py and follower.py act on it."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 from enum import StrEnum

@@ -20,8 +20,6 @@ would answer (etcd: --strict-reconfig-check).
 gets the answer of the first.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress

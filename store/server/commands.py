@@ -34,8 +34,6 @@ seconds. store.update is the most frequent transaction of Kubernetes (Guaranteed
 written since it was read; else, with `read`, it returns the key as it is now. store/client/requests.py makes requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

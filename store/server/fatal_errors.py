@@ -1,8 +1,6 @@
 """Errors after which a member stops or takes no part any more: a failed disk, a lost log, a removed member; with the
 remedy in the message."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -4,8 +4,6 @@ A small cluster sends them at the same ticks, but they arrive one by one within 
 waits: it takes the renewals with it at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

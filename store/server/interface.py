@@ -1,7 +1,5 @@
 """What the services of a member use of it; `store/member.py` implements it."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from store.mvcc.lessor import Lessor

@@ -4,8 +4,6 @@ Each request is checked here, and a write is proposed as it came: nothing behind
 a host makes in one turn of its loop arrive, and are answered, as one message (cluster/_world/rpc_batching.py).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any

@@ -1,8 +1,6 @@
 """What a member does by itself between two batches: the leader ends leases and compacts old revisions, through the log
 as for a client; and every member gives back the memory of what was compacted."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from math import inf

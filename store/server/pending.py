@@ -1,8 +1,6 @@
 """Requests that wait in a member: writes until their log entry is applied, reads until it is certain that this member
 leads."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """The latest operations of each client that writes, so that each operation is applied once (Raft thesis 6.3)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 WINDOW = 1024

@@ -1,8 +1,6 @@
 """Snapshots of a member's own state: saved while the member goes on, so that its log can be shortened, and offered to
 followers that need entries from before the log."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from typing import Protocol

@@ -7,8 +7,6 @@ name (client, serial), and the state machine remembers the latest of each client
 changes nothing. `store/server/commands.py` describes the operations.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from math import inf

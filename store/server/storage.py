@@ -5,8 +5,6 @@ removed. An OSError of the disk passes through: what was not synced may be there
 never retry a sync.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 No switch changes anything while all members are up and connected, so that only a fault makes it show.
 """
 
-from __future__ import annotations
-
 from cluster._world.host import Host
 from store.config import Config
 from store.raft.messages import Append, InstallSnapshot, Message, VoteReply

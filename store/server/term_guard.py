@@ -13,8 +13,6 @@ and about those before its last term as leader. Then the refusal is indefinite, 
 about no term until a leader has taken it in, and then about those from that leader's on.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from cluster._base.errors import StatusError

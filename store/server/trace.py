@@ -1,7 +1,5 @@
 """Notes in the journal of where a member's log stands, from which the report of a run is drawn."""
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from typing import Protocol

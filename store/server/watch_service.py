@@ -1,7 +1,5 @@
 """Watches: each is a stream that a member serves from its own state."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ A file is written under another name, synced, and renamed to snapshot/INDEX when
 when it is read: at the start, when the snapshot is loaded, and when a chunk of it is sent.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_right
 from collections.abc import Iterator

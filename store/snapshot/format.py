@@ -6,8 +6,6 @@ bytes, a CRC32C over the headers of all parts in order, CRC32C of these four. So
 of parts goes unnoticed, and each part is checked by itself before it is used.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A part is a msgpack array that begins with its kind: first HEAD with the format 
 of keys), SESSIONS, and END with the number of rows. The same state gives the same bytes on every member.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

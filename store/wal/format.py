@@ -23,8 +23,6 @@ them.
 Other garbage after the last record is refused and not cut off: reserved bytes read as zeros.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from array import array

@@ -5,8 +5,6 @@ wait in memory until then, and appending never blocks. An OSError of the disk pa
 there or not, so the writer must stop, and never retry a sync.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import islice
 

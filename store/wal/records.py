@@ -3,8 +3,6 @@
 The log has checked its records before they are decoded here, so what does not decode is a bug or a foreign file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

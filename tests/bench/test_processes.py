@@ -1,7 +1,5 @@
 """What is read from /proc, and the refusal to measure syncs on a disk that is none."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Rows of benchmarks: medians against the bars of bars.toml; a bar that is missed says so."""
 
-from __future__ import annotations
-
 import pytest
 
 from bench.rows import COLUMNS, against, bars, missing, number, row

@@ -1,7 +1,5 @@
 """Statistics of benchmarks: percentiles, medians over rounds, ratios round by round, what is flat."""
 
-from __future__ import annotations
-
 import pytest
 
 from bench.samples import Cell, Cores, Sample, medians, quarters, ratios, sample

@@ -1,7 +1,5 @@
 """The benchmark of the sim runs through, small, and what it prints makes sense. Says nothing about speed."""
 
-from __future__ import annotations
-
 import subprocess  # noqa: TID251  # a fresh interpreter shows what a run imports
 import sys
 

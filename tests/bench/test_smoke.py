@@ -1,7 +1,5 @@
 """Each benchmark of the store runs through, small, and what it prints makes sense. Says nothing about speed."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from itertools import count

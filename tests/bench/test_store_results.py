@@ -1,7 +1,5 @@
 """From samples to rows: which system is the peer, what is judged, and the row of a peer that is missing."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

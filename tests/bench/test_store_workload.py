@@ -1,7 +1,5 @@
 """What clients ask: no two clients share a key, a mixed load is what it says, events are found in any message."""
 
-from __future__ import annotations
-
 import pytest
 
 from bench.store_workload import (

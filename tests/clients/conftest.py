@@ -1,7 +1,5 @@
 """One real cluster for all clients: three masters, so that one may be lost, and one worker."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

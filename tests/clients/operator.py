@@ -4,8 +4,6 @@ Each pond gets a ConfigMap that is its own, and a status that says how deep it w
 ConfigMap behind that says so.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import kopf

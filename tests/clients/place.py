@@ -3,8 +3,6 @@
 Must not know any client. Without a client its tests are skipped.
 """
 
-from __future__ import annotations
-
 import importlib
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The clients that work with asyncio, unmodified, on a real cluster: kubernetes-asyncio, kr8s, lightkube."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

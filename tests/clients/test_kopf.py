@@ -1,7 +1,5 @@
 """An operator on kopf: handlers, statuses, a finalizer, events, timers; and the apiservers are killed under it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The official Python client, unmodified, on a real cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

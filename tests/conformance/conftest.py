@@ -1,7 +1,5 @@
 """The `play` fixture: runs a scenario in a new simulated world, or on the module's cluster of real processes."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Awaitable, Callable, Iterator

@@ -1,7 +1,5 @@
 """A component that does on its host what a test requests over rpc."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 from typing import Any

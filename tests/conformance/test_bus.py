@@ -1,7 +1,5 @@
 """The bus: which messages arrive, and what faults do to them."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 

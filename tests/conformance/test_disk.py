@@ -1,7 +1,5 @@
 """The disk: what is durable, what may be lost, and what is atomic."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

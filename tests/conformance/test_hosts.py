@@ -1,7 +1,5 @@
 """Hosts and machines: boots, crashes, pauses, power, clocks; and errors that name the remedy."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A killed process refuses at once, where one that is cut off, paused or without power is silent."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from typing import Any

@@ -124,7 +124,7 @@ def _ask(server, step, earlier):
             return current
         try:
             body = edited(current.body, *step.edits)
-        except (LookupError, TypeError, AttributeError):
+        except LookupError, TypeError, AttributeError:
             return Answer(0, {"message": "the stored object lacks the place that is to be changed"})
     text = "" if body is None else body if isinstance(body, str) else json.dumps(body)
     headers = {"user-agent": "oracle/1", "accept": JSON, **({"content-type": JSON} if text else {}), **step.headers}

@@ -18,7 +18,7 @@ def manifests(schemas, folder, skipped):
     for path in sorted(path for path in folder.rglob("*") if path.suffix in (".yaml", ".yml", ".json")):
         try:
             documents = json.loads(json.dumps(load(path), default=str))
-        except (yaml.YAMLError, ValueError, TypeError):
+        except yaml.YAMLError, ValueError, TypeError:
             skipped["files that are not YAML"] += 1
             continue
         for obj in (each for document in documents if isinstance(document, dict) for each in _objects(document)):

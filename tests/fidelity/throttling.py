@@ -6,8 +6,6 @@ The folder is a cgroup of version 1 with the controller `cpu`. One child is made
 `--keep` writes the figures into the file against which the tests hold the model.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import multiprocessing

@@ -3,8 +3,6 @@
 Must not know rows' meaning. Without a kubectl the tests are skipped.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 import os

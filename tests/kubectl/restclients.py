@@ -5,8 +5,6 @@ Must not know who is killed. A client that loses its connection comes again, as 
 revision that it saw, a write as the next one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -1,7 +1,5 @@
 """One line of the table: what a person types, and what they must see."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Rows of what streams from pods, or is measured of them: logs with all their flags, run -i, debug, attach, top."""
 
-from __future__ import annotations
-
 from tests.kubectl.row import Row, row, until
 
 TALKERS = """

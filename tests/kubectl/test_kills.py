@@ -1,7 +1,5 @@
 """Processes are killed under clients of the REST door: clients carry on or fail cleanly, and watches tell the truth."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

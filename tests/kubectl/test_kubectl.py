@@ -1,7 +1,5 @@
 """What people do with kubectl every day, done with the real one on a real cluster: every row of the table."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What streams through the door, with the real kubectl on a real cluster: logs, attach, debug, top, port-forward."""
 
-from __future__ import annotations
-
 import base64
 import re
 import urllib.request

@@ -1,7 +1,5 @@
 """Volumes on real processes, through kubectl."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A component that talks to all its peers all the time: traffic for faults to stop."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ Needs the command `etcd` (Debian: etcd-server); certificates are made with `open
 set up through their JSON gateway, so that no code under test is needed for it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import platform

@@ -1,7 +1,5 @@
 """A component that fails, in its task or in a callback, or halts."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ Every answer is recorded; keys come and go, so that each has a short history, an
 key at the very end, must be linearizable: then nothing that was acknowledged is lost. Must not print but in `main`.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """`launch.py strike "api: ..."` as clients of the HTTPS API see it: kubectl, and a plain HTTP client."""
 
-from __future__ import annotations
-
 import json
 import signal
 import ssl

@@ -1,7 +1,5 @@
 """The balancer over real sockets on loopback. Nothing here waits for a time: every step waits for its own event."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from random import Random

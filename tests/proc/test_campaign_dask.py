@@ -1,7 +1,5 @@
 """A campaign over a Dask cluster: a scheduler and two workers on this machine, one of them killed in the middle."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import signal

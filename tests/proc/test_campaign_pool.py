@@ -1,7 +1,5 @@
 """Worker processes of a campaign: warm, replaced when they die, and none of them left."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """`launch.py cap --world proc`: the story on real processes, and nothing of them left, however it ends."""
 
-from __future__ import annotations
-
 import json
 import signal
 import time

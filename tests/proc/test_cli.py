@@ -1,7 +1,5 @@
 """The command line as a person uses it: every command as a process of its own, on a small cluster that is up."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """The protocol of the containers' socket: answers, errors, events; and what containers survive."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,7 +1,5 @@
 """The process runtime with real processes: programs, commands, logs, exec, probes, limits, and that nothing is left."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

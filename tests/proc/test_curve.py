@@ -1,7 +1,5 @@
 """CURVE on the bus: messages of peers without a key of the cluster are not delivered, and do no harm."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import stat

@@ -1,8 +1,6 @@
 """Appends to a log past the page cache: the same bytes, durable in one write; and the fallback where that is
 impossible."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

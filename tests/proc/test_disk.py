@@ -1,7 +1,5 @@
 """A real disk: reading back, system calls per sync, concurrency, and failures."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

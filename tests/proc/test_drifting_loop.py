@@ -1,7 +1,5 @@
 """The event loop with a clock that drifts, compared with true time."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """kill -9 of real processes while clients write: no acknowledged write is lost, the history stays linearizable."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """The engine `etcd` against real servers: what `StoreClient` promises, and each way in which they can fail."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """gRPC's channel against servers that misbehave: what fails, and whether the server may have acted on it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 
@@ -31,7 +29,7 @@ def play(reply: Reply, scenario: Callable[[Endpoint], Awaitable[None]], hello: b
                 head = await reader.readexactly(9)
                 await reader.readexactly(int.from_bytes(head[:3], "big"))
                 reply(head[3], head[4], int.from_bytes(head[5:9], "big"), writer)
-        except (asyncio.IncompleteReadError, ConnectionError):
+        except asyncio.IncompleteReadError, ConnectionError:
             pass
         finally:
             writer.close()

@@ -1,7 +1,5 @@
 """A whole cluster on a real etcd: the command line as a person uses it, a workload, and a leader that dies."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

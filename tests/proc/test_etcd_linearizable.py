@@ -3,8 +3,6 @@
 It is the client that is on trial: a write that it calls definitely failed and that shows up later, or one that it sends
 twice, is not linearizable."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from functools import partial

@@ -1,7 +1,5 @@
 """Partitions between real processes: acknowledged, without gaps, obeyed by paused processes too; and their evidence."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import itertools

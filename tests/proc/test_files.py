@@ -1,7 +1,5 @@
 """The files of one process: the journal's limit and its cut-off end, a disk that fails, malformed messages."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -1,7 +1,5 @@
 """Malformed data on every socket is counted and dropped, and does no process any harm."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import struct

@@ -1,7 +1,5 @@
 """Webhooks over real HTTPS: who is trusted, what a Service's name is for, and what is said when nothing answers."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,8 +1,6 @@
 """Clients that break the protocol: idle and malformed connections, wrong upgrades, compressed bodies that unfold to
 200 MB, tokens of another cluster. Each gets a Status that explains it, and all others are served meanwhile."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os
@@ -232,7 +230,7 @@ def said_to_the_end(sock: ssl.SSLSocket, frames: Iterable[bytes]) -> None:
             sock.sendall(each)
         while sock.recv(1 << 16):
             pass
-    except (ConnectionError, ssl.SSLError):
+    except ConnectionError, ssl.SSLError:
         pass  # the connection is closed already
 
 
@@ -285,7 +283,7 @@ def test_a_command_that_cannot_be_run(client: HostileClient, pod: str, command: 
                 said += part
                 if b"Failure" in said:
                     sock.sendall(masked(8, b"\x03\xe8"))
-        except (ConnectionError, ssl.SSLError):
+        except ConnectionError, ssl.SSLError:
             pass
     assert said.startswith(b"HTTP/1.1 101 ")
     assert b'"status":"Failure"' in said

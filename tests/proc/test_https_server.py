@@ -1,7 +1,5 @@
 """The HTTPS server of an apiserver: malformed requests get a Status that explains them, and others are served on."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import json

@@ -1,7 +1,5 @@
 """Capstan from a wheel of its sdist, in an environment without the checkout, in a folder whose path has a space."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A short run of the nemesis on real processes; the long one: `python -m tests.proc.nemesis --minutes 30`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.proc.nemesis import LINKS, NODES, Least, run

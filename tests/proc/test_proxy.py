@@ -1,7 +1,5 @@
 """A Service's addresses over TCP with real processes: store, apiserver and proxy; the endpoints are this test's."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -3,8 +3,6 @@
 The programs only print their settings. They run in a network namespace of their own, which has no way out.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """report.html in a real, headless Chromium: that it opens without a complaint or a request, and that it can be used."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

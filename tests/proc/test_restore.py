@@ -47,7 +47,7 @@ def ingress_answers(shell, subnet):
     try:
         connection.request("GET", "/")
         return connection.getresponse().status == 200
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return False
     finally:
         connection.close()

@@ -1,7 +1,5 @@
 """Stories on real processes: many faults on a whole cluster, and runs that are ended in the middle, by whatever."""
 
-from __future__ import annotations
-
 import signal
 from pathlib import Path
 

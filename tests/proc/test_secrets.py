@@ -1,7 +1,5 @@
 """Secrets of real clusters: no file that the store writes has them, nor a backup; and the life of keys."""
 
-from __future__ import annotations
-
 import base64
 import json
 import shutil

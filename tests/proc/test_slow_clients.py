@@ -1,7 +1,5 @@
 """Clients that take their time at a door of its own, with little patience: none is waited for."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,7 +1,5 @@
 """`launch.py store` as an operator uses it, on a cluster of real processes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

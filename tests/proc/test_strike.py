@@ -1,7 +1,5 @@
 """`launch.py strike` on a cluster of real processes, by hand and by the real Chaos Toolkit."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

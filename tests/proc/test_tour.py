@@ -1,7 +1,5 @@
 """The tour ends as the README says, and one that is interrupted leaves no process."""
 
-from __future__ import annotations
-
 import re
 import signal
 import subprocess

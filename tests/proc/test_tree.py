@@ -1,8 +1,6 @@
 """The processes of a cluster: how they start, what is refused, and that none survives the end of the fork server or
 supervisor."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """Trees of real processes for tests: a folder with one that is up, what is alive, what its journals say."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import tempfile

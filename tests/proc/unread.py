@@ -1,7 +1,5 @@
 """A component that writes to a connection whose reader has gone, and ends when it is told so."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A component that writes numbered records, and says which are durable."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._world.host import Host

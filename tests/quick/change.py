@@ -37,7 +37,7 @@ class Change:
     added_or_removed: set[str] = field(default_factory=set)
     edits: list[Edit] = field(default_factory=list)
 
-    def without(self, other: "Change") -> "Change":
+    def without(self, other: Change) -> Change:
         known = set(other.edits)
         edits = [edit for edit in self.edits if edit not in known]
         added_or_removed = self.added_or_removed - other.added_or_removed
@@ -79,5 +79,5 @@ def _edits(path: str, old: bytes | None, new: bytes | None) -> list[Edit]:
 def _definitions(source: bytes | None) -> dict[str, Definition] | None:
     try:
         return None if source is None else outline_of(source).definitions
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return None

@@ -61,7 +61,7 @@ class References:
         if path not in self._outlines:
             try:
                 self._outlines[path] = outline_of(self.text(path))
-            except (SyntaxError, ValueError):
+            except SyntaxError, ValueError:
                 self._outlines[path] = Outline()
         return self._outlines[path]
 

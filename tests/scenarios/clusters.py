@@ -3,8 +3,6 @@
 `run_scenario` boots it, runs a test's scenario, and checks at the end what holds in every run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Autoscalers in whole clusters: pods follow the load, and stay when half of the samples are missing."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

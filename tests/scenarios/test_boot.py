@@ -1,7 +1,5 @@
 """The cluster boots under every seed: all nodes are Ready, and each component has one leader."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 

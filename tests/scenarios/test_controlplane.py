@@ -1,7 +1,5 @@
 """Processes of the control plane crash during their work, and others take over."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """A DaemonSet: one pod on each node, also on new ones, never two, and rolling updates node by node."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

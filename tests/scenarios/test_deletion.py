@@ -1,7 +1,5 @@
 """Deletion: background, foreground, orphaning, namespaces and finalizers."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A Deployment: replaced pods, scaling, rollouts, rollbacks, and missing capacity."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

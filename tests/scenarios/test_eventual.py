@@ -1,7 +1,5 @@
 """A cluster with the engine `eventual`: a Deployment, a lost master, and a partition."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

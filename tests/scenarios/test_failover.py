@@ -1,8 +1,6 @@
 """A worker loses power or is partitioned. Each step of the failover comes at the time that the timing profile
 predicts."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

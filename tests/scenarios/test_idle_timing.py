@@ -1,7 +1,5 @@
 """A small cluster sends less than the bare profile `fast` would, in both worlds, and reacts to faults as soon."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 

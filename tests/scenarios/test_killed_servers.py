@@ -1,7 +1,5 @@
 """Clients leave a killed apiserver or store member at once. Both stories were measured on Kubernetes 1.34."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Labels decide which pods belong to a ReplicaSet: pods are released and adopted."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._kubernetes.api.meta import controller_of, key_of, name_of, uid_of

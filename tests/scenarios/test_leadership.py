@@ -1,7 +1,5 @@
 """A component that restarts or loses its Lease is a new process, with Kubernetes' own times."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """One node is cut off under every kind of workload, and the four ways out of it."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

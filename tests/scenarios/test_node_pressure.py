@@ -1,7 +1,5 @@
 """A simulated node runs out of memory or disk, and its kubelet and its kernel do what Kubernetes' and Linux would."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

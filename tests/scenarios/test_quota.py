@@ -1,7 +1,5 @@
 """A ResourceQuota limits the pods of a Deployment; the missing ones are created when it is raised."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._kubernetes.api.meta import name_of

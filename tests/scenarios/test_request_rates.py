@@ -1,7 +1,5 @@
 """The programs of a whole simulated cluster keep Kubernetes' rates of requests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Requests of the REST API that need kubelets: logs and exec."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

@@ -1,7 +1,5 @@
 """Scheduling on a whole cluster: pods whose volumes are made where they go."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

@@ -1,7 +1,5 @@
 """A simulated cluster follows the timers that are set, and so do predictions, checks, hunts and `why`."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 Each runs under one seed, or under N with `--seeds N`. Seeds that have shown an error are run again.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """StatefulSets on a whole cluster: order, updates, and a node that is lost."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

@@ -1,7 +1,5 @@
 """A cluster keeps working while all members of its store are replaced."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 More of them: `pytest tests/scenarios/test_store_seeds.py --seeds 1000`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

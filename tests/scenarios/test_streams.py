@@ -1,7 +1,5 @@
 """Streams of the REST API: port-forward, logs, metrics, and ephemeral containers."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Volumes on a whole cluster. Its simulated kubelets keep real folders, in which the tests write for the pods."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

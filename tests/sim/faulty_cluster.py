@@ -1,8 +1,6 @@
 """Run a cluster with crashes and partitions under one seed. `python -m tests.sim.faulty_cluster SEED
 digest|records` prints the digest of the journal, or its records."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from random import Random

@@ -1,7 +1,5 @@
 """The same seed gives the same journal in two interpreters with different hash seeds, plain and compiled."""
 
-from __future__ import annotations
-
 import os
 import subprocess  # noqa: TID251  # another interpreter is another process
 import sys

@@ -1,7 +1,5 @@
 """Clocks that begin to drift while their host runs: its timers follow."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

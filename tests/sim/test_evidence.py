@@ -1,8 +1,6 @@
 """What the simulated world reports of its hosts: their states, evidence of faults, the latest peer, and a host that is
 killed in the middle of a turn."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The simulated world: time, owners, crashes, pauses, links, disks."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from typing import Any

@@ -3,8 +3,6 @@
 Must not know who writes. Steps are counted before and after each operation that changes something.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import copy
 from random import Random

@@ -1,7 +1,5 @@
 """Membership, leadership and backups asked of running members, in the simulator, while clients write."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Backups: all of it or a refusal; a restored cluster is a new one whose revisions never go back."""
 
-from __future__ import annotations
-
 from collections.abc import Coroutine
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Bodies off the bus: what was sent comes back; anything else is BadRequest and nothing worse."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Bodies off the bus: what our own client makes is taken; the rest is BadRequest, with what is wrong and where."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

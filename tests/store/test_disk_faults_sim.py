@@ -1,7 +1,5 @@
 """Members on disks that fail, lie, flip and tear: the one stops or is refused, the others go on, nothing is lost."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """What a member may say of a message that it does not take: certain only where it knows."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

@@ -1,8 +1,6 @@
 """A write names the leadership that it is addressed to, and no other one takes it: so what was refused stays refused,
 whoever leads when a late copy of it arrives (docs/contributing/decisions.md)."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -3,8 +3,6 @@
 More of them: `pytest tests/store/test_linearizable.py --seeds 1000`.
 """
 
-from __future__ import annotations
-
 from tests.store.workload import Ordeal
 
 SMALL = {"snapshot_entries": 20, "retain_entries": 5, "wal_segment_bytes": 2000, "snapshot_chunk_bytes": 500}

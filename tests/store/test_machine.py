@@ -1,7 +1,5 @@
 """The state machine: every operation at most once, the same state on every member, dumps that lose nothing."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

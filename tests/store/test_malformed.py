@@ -1,7 +1,5 @@
 """Whatever a body is: BadRequest, and nothing is harmed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from random import Random

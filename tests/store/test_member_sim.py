@@ -1,7 +1,5 @@
 """Members in the simulator: what they promise when machines die, links are cut and disks lie."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Who the members are, as one client learns it."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A snapshot's bytes: whole or refused, wherever they are damaged."""
 
-from __future__ import annotations
-
 import pytest
 
 from store.snapshot.format import Reader, SnapshotError, Writer, decode_snapshot, encode_snapshot, snapshot_name

@@ -3,8 +3,6 @@
 `python -m tests.store.test_stalls_sim --hours 4` prints elections an hour.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 from random import Random

@@ -1,7 +1,5 @@
 """A member's disk: what was synced comes back after any crash; what makes no sense is refused."""
 
-from __future__ import annotations
-
 from collections.abc import Coroutine
 from random import Random
 from typing import Any

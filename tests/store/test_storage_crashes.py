@@ -1,7 +1,5 @@
 """Crashes between any two steps of the storage, and damage of any byte: what was acknowledged is there, or refused."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The log's bytes: cut at any byte it reads as a prefix, damaged at any byte it refuses."""
 
-from __future__ import annotations
-
 import struct
 from itertools import accumulate
 

@@ -3,8 +3,6 @@
 `ordeal(seed)` is one whole run; `Ordeal.check_history` judges it. All of it follows from the seed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, field

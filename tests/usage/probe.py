@@ -126,7 +126,7 @@ def _relative(path, folder):
     """Returns the path below the clone's root, or "" if it lies elsewhere."""
     try:
         whole = os.path.abspath(os.path.join(os.fsdecode(folder or ""), os.fsdecode(path)))
-    except (OSError, TypeError):  # it is a descriptor, or the current folder is gone
+    except OSError, TypeError:  # it is a descriptor, or the current folder is gone
         return ""
     return whole[len(ROOT) :] if whole.startswith(ROOT) else ""
 

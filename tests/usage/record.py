@@ -64,7 +64,7 @@ class Record:
         temporary.replace(path)
 
     @classmethod
-    def read(cls, path: Path) -> "Record":
+    def read(cls, path: Path) -> Record:
         text, _, bits = lzma.decompress(path.read_bytes()).partition(b"\n")
         commit, date, versions, rows, units, owners = json.loads(text)
         record = cls(commit, date, versions, [Row(*each) for each in rows])

@@ -5,8 +5,6 @@
 Prints every violation with its seed; exit status 1 if there is any. `launch.py zoo` searches for planted bugs.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ A bug replaces one function of the product by a faulty one while a scenario runs
 If a control can switch the mechanism off, the bug uses that switch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol, get_args

@@ -3,8 +3,6 @@
 `SimulatedCluster.heal` ends all of them.
 """
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

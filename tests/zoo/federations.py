@@ -1,7 +1,5 @@
 """The scenarios with a federation. They are written in the scenario language, whose runner observes every member."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cluster._experiments.checkers.registry import CHECKS

@@ -4,8 +4,6 @@ A seed may stop finding its bug when components send their messages in another o
 a new one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from tests.store.bugs.found import FOUND as STORE

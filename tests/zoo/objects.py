@@ -1,7 +1,5 @@
 """Objects for the workloads to create."""
 
-from __future__ import annotations
-
 from typing import Any
 
 Object = dict[str, Any]

@@ -1,7 +1,5 @@
 """Run a scenario once, with or without a planted bug, and evaluate its checks."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

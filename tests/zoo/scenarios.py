@@ -3,8 +3,6 @@
 Without a planted bug every check of every scenario has to hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 An exception does not count as found: the search goes on with the next seed. In healthy code it counts as a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 

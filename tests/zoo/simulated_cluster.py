@@ -3,8 +3,6 @@
 The result is a `cluster._experiments.history.run.Run`, the input of the checks.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from dataclasses import asdict

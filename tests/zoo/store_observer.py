@@ -4,8 +4,6 @@ No apiserver is involved, because the checks judge those. All members are watche
 the first of them sent it: a member that is cut off does not delay it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Every planted bug is found by its check, and the same scenarios without a bug have no violation."""
 
-from __future__ import annotations
-
 from itertools import chain
 
 import pytest

@@ -1,7 +1,5 @@
 """Planted bugs and scenarios name each other and checks that exist; every component has some bugs."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

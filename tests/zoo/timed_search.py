@@ -3,8 +3,6 @@
 `capstan bench hunt` starts this module with its arguments as JSON, and reads the last line of the output.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import sys

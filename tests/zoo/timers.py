@@ -1,7 +1,5 @@
 """The scenarios about timers and lost quorums. They are in the scenario language, since checks read their faults."""
 
-from __future__ import annotations
-
 import json
 
 from cluster._experiments.checkers.registry import CHECKS

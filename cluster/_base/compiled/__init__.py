@@ -4,8 +4,6 @@ Compiled classes can be neither subclassed nor patched. So the command `capstan`
 them, but a program that imports these packages gets plain Python, unless CAPSTAN_CORES says "compiled".
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import warnings

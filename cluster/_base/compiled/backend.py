@@ -1,7 +1,5 @@
 """The build backend. It is that of setuptools, and asks for the compiler's packages only if it is to compile."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

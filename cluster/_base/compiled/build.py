@@ -5,8 +5,6 @@ one is declared, believes mypy that a call leaves a narrowed attribute as it was
 expression. tests/sim/test_compiled.py compares the two.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -4,8 +4,6 @@ Compiling takes minutes, so a build does it only with CAPSTAN_CORES=compiled, an
 wheel gets the cores that the checkout has compiled already, or is plain Python.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """From a parser's events to nodes: types resolved, keys as text and once each, merge keys opened, size bounded."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """YAML that is read back as it was written, by kubectl and by readers of YAML 1.1."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

@@ -3,8 +3,6 @@
 A legacy code page is refused and not guessed: the same byte is another letter in each of them.
 """
 
-from __future__ import annotations
-
 import codecs
 import io
 import re

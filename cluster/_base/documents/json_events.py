@@ -3,8 +3,6 @@
 A YAML parser cannot stand in: it refuses surrogate pairs, long keys and one value after the other.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Bytes become text (`read_text`), text becomes nodes that know their lines (`parse`), nodes become data (`value_of`).
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import math
@@ -62,7 +60,7 @@ def _decoded(data: bytes, place: str) -> str:
             parse(text, place)
             tokens = yaml.scan(text, _LIBYAML)
             lost = next((t for t in tokens if isinstance(t, yaml.ScalarToken) and "\ufffd" in t.value), None)
-        except (UsageError, yaml.YAMLError):
+        except UsageError, yaml.YAMLError:
             raise refusal from None
     if lost is not None:
         line = text.count("\n", 0, text.find("\ufffd", lost.start_mark.index)) + 1
@@ -93,7 +91,7 @@ def parse(text: str, place: str, rules: Rules = KUBECTL) -> Parsed:
         what, line, column, remedy = f"not JSON: {error.msg}", error.lineno - 1, error.colno - 1, ""
     except yaml.MarkedYAMLError as error:
         what, (line, column), remedy = f"not YAML: {error.problem or error.context}", _position(error), ""
-    except (yaml.YAMLError, UnicodeError):
+    except yaml.YAMLError, UnicodeError:
         special = yaml.reader.Reader.NON_PRINTABLE.search(text)
         line = text.count("\n", 0, special.start() if special else 0)
         raise UsageError("not YAML: special characters are not allowed", place=f"{place}:{line + 1}") from None
@@ -129,7 +127,7 @@ def _parse_yaml(text: str, place: str, rules: Rules) -> Parsed:
             return _compose(yaml.parse(text, yaml.SafeLoader), place, rules)
         except yaml.MarkedYAMLError as second:
             raise (first if "'\\t'" in str(second.problem) else second) from None  # libyaml knows where tabs may stand
-        except (ValueError, OverflowError):  # an escape or a directive that PyYAML stumbles over
+        except ValueError, OverflowError:  # an escape or a directive that PyYAML stumbles over
             raise first from None
 
 

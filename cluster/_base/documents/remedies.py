@@ -1,7 +1,5 @@
 """Remedies for two common mistakes in YAML: a key that is indented too little, and a text without its quotes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

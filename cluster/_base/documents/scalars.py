@@ -2,8 +2,6 @@
 1000, but `22:30`, `=` and dates are text.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import struct

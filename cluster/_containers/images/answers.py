@@ -1,7 +1,5 @@
 """Reads what a registry says when it refuses a request: its challenges, how long to wait, and its reason."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable
@@ -33,7 +31,7 @@ def retry_after(header: str, now: float) -> float:
     try:
         date = parsedate_tz(header)
         return max(mktime_tz(date) - now, 0.0) if date else 0.0
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0.0
 
 
@@ -42,7 +40,7 @@ def reason(body: bytes) -> str:
     or a plain text. A web page has none."""
     try:
         error = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return "" if body.lstrip().startswith(b"<") else one_line(body.decode(errors="replace"))
     listed = error.get("errors") if isinstance(error, dict) else None
     entries = (each for each in (listed if isinstance(listed, list) else [error]) if isinstance(each, dict))

@@ -1,7 +1,5 @@
 """Builds an image from a Dockerfile: with `builder.py` on a built-in base, and with `layer_build.py` on a real one."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 from collections.abc import Iterator, Mapping

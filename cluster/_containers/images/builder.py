@@ -1,7 +1,5 @@
 """Carries out a Dockerfile on a built-in base: it copies files and describes the program, and nothing is run."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The built-in images, by the last part of their name, and the tags that count as existing."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

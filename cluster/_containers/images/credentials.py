@@ -1,7 +1,5 @@
 """Finds the logins for a registry where `docker login` has left one, or in the Secrets that a pod names."""
 
-from __future__ import annotations
-
 import base64
 import os
 import subprocess
@@ -81,7 +79,7 @@ class DockerLogin:
             auths = member(config, "auths", dict)
             stored = (_login_of(auths[key], host) for key in self._matching(auths))
             return (self._from_helper(helper) if helper else None) or next(filter(None, stored), None)
-        except (FileNotFoundError, PermissionError):
+        except FileNotFoundError, PermissionError:
             return None
         except BadImage as error:
             raise BadImage(f"{file}: {error}", error.remedy or "mend that file") from None

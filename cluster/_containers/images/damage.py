@@ -1,7 +1,5 @@
 """Finds the images of a store that no longer are what was loaded, pulled or built."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import cache
 
@@ -26,7 +24,7 @@ def damaged_images(registry: Registry) -> Iterator[tuple[Reference, str]]:
     for reference in registry.references():
         try:
             image = registry.find(reference)
-        except (UsageError, OSError):
+        except UsageError, OSError:
             image = None
         if damage := _damage_of(image, condition) if image else "its image.json is missing or unreadable":
             yield reference, damage

@@ -1,7 +1,5 @@
 """Reads a Dockerfile, and splits it into its instructions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Chooses what runs in a container whose image the node does not have. Real and simulated runtimes both follow it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ Nothing is written through a link. The parent of each entry is first resolved in
 folders.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import posixpath

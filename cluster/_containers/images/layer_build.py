@@ -1,7 +1,5 @@
 """Carries out a Dockerfile on a real image: each RUN, COPY and ADD adds a layer, and there may be several stages."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import posixpath

@@ -6,8 +6,6 @@ A layer that an earlier release has unpacked has no checksum. A damaged layer is
 container may have it mounted. It moves to `replaced`, and a whole one takes its name.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import stat

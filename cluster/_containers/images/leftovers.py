@@ -4,8 +4,6 @@ A command holds a lock for as long as it works in a folder, and the kernel frees
 folder is a leftover exactly if its lock is free.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Iterator
@@ -46,7 +44,7 @@ def leftovers(root: Path) -> list[Path]:
 def is_locked(path: Path) -> bool:
     try:
         fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-    except (FileNotFoundError, PermissionError):
+    except FileNotFoundError, PermissionError:
         return False
     try:
         fcntl.flock(fd, fcntl.LOCK_SH | fcntl.LOCK_NB)

@@ -1,7 +1,5 @@
 """Loads what `docker save`, podman and skopeo write: Docker's archives, and OCI layouts as a tar or a folder."""
 
-from __future__ import annotations
-
 import os
 import posixpath
 import re
@@ -143,7 +141,7 @@ def _opened(source: Path | IO[bytes], spool: Path) -> Iterator[_Files]:
         file.seek(0)
         try:
             files = _Tar(stack.enter_context(tarfile.open(fileobj=file, mode="r:")), size)
-        except (tarfile.TarError, ValueError, RecursionError):
+        except tarfile.TarError, ValueError, RecursionError:
             raise BadImage("it is cut off or damaged") from None
         if files.is_cut_off:
             raise BadImage("it is cut off")

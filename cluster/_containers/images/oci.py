@@ -1,7 +1,5 @@
 """The JSON documents of an image, in the OCI's and in Docker's form: index, manifest and configuration."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import platform
@@ -71,7 +69,7 @@ def check_digest(what: str, found: str, expected: str) -> None:
 def document(data: bytes, what: str, kind: type[T]) -> T:
     try:
         value = json.loads(data)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise BadImage(f"{what} is not JSON") from None
     if not isinstance(value, kind):
         raise BadImage(f"{what} is not what an image has")

@@ -1,7 +1,5 @@
 """Prunes an image store, and accounts for what is gone."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Pulls an image from a remote registry into the user's. A download that broke off stays, and is resumed later."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The name of an image: [HOST[:PORT]/]PATH[:TAG][@DIGEST]."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 

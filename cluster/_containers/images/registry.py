@@ -14,8 +14,6 @@ has those of manifests; the tag of an image that was pulled points there. `layer
 Everything is synced before it gets its name. The file VERSION has the format; a registry without it is of format 1.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import hashlib
@@ -233,7 +231,7 @@ class Registry:
         file = self.root / "VERSION"
         try:
             found = file.read_text(errors="replace")
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return
         check_format("the image store", version_in(found), _FORMAT, str(file))
 
@@ -283,7 +281,7 @@ def has_its_files(folder: Path) -> bool:
     try:
         text = (folder / "image.json").read_text()
         return (folder / "files").is_dir() and _digest(text, folder / "files") == folder.name
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

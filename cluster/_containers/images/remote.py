@@ -3,8 +3,6 @@
 The Python libraries for it (oras, python-dxf) cannot resume a download, so this uses the standard library's HTTP.
 """
 
-from __future__ import annotations
-
 import hashlib
 import time
 from collections.abc import Callable, Mapping

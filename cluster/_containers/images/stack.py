@@ -4,8 +4,6 @@ A character device 0/0 (a whiteout) hides its name in the layers below, and a fo
 folders below it. Links are followed inside the stack: its root is their `/`, and `..` ends there.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

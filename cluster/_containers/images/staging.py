@@ -4,8 +4,6 @@ A layer is named after its own digest and those of all layers below it. What it 
 parent folders, hard links), and an overlay refuses the same folder twice.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager

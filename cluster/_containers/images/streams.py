@@ -1,15 +1,12 @@
 """Reads compressed tar files once, from front to back, with their digests and within limits."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import tarfile
 import zlib
 from collections.abc import Iterator
-from typing import IO, Any, Protocol, cast
-
 from compression import zstd
+from typing import IO, Any, Protocol, cast
 
 CHUNK = 1 << 20
 FREE_BYTES, MAX_RATIO = 10**9, 200

@@ -4,8 +4,6 @@ The sender makes an `offer`. The receiver says which trees are `lacking`, gets t
 `tree_copy`, and `accept`s the image. A tree is a layer, or the files of an image on a built-in base.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path

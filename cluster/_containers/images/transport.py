@@ -1,7 +1,5 @@
 """HTTP as a pull needs it: TLS, redirects that carry no login to another host, and further attempts."""
 
-from __future__ import annotations
-
 import ipaddress
 import ssl
 import time

@@ -3,8 +3,6 @@
 Modes, times, symbolic and hard links, whiteouts and opaque folders are kept. Owners are not.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

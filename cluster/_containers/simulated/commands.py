@@ -4,8 +4,6 @@ A value that is known only to a real run, such as the time of day, contains UNKN
 nothing may be decided by it. Each function raises NotFollowedError where shells differ or would report an error.
 """
 
-from __future__ import annotations
-
 import ast
 import math
 import operator
@@ -125,6 +123,6 @@ def arithmetic(text: str, variable: Callable[[str], str]) -> str:
         if not _EXPRESSION.fullmatch(plain):
             raise SyntaxError
         result = value(ast.parse(plain, mode="eval").body)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         raise NotFollowedError("this arithmetic") from None
     return UNKNOWN * is_unknown + str(result)

@@ -1,7 +1,5 @@
 """The memory and disk that a simulated container uses as it gets older, by its variables and by stress."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from math import inf
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Reduces a container's manifest to what decides its simulated behaviour, so that replicas share one model."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Mapping

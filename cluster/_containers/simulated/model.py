@@ -1,7 +1,5 @@
 """Concludes from a container's manifest how it behaves, and says what of that is a guess."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace

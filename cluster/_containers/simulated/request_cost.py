@@ -1,7 +1,5 @@
 """Reads the variables with which a container states what a request costs it in the simulator."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """When the program of a built-in image (nodes/_runtime/programs) starts, and what it answers on which port."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Follows a command line, and the shell scripts in it, without running anything. Only `sleep` takes time."""
 
-from __future__ import annotations
-
 import math
 import posixpath
 import re
@@ -241,7 +239,7 @@ class _Shell:
             # A text that is appended to itself grows until the container is killed for its memory.
             grows = any(_any_text(n) in trial.variables[n] != _any_text(n) for n in changed)
             return goes_on and not grows and trial.widened(changed) == start
-        except (NotFollowedError, _ExitError):
+        except NotFollowedError, _ExitError:
             return False
         finally:
             run.seconds = seconds

@@ -1,7 +1,5 @@
 """Parses the part of the shell's language on which dash, bash and BusyBox agree, and that the simulator follows."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """Compares a prediction, as a student types it, with a figure of a run."""
 
-from __future__ import annotations
-
 import re
 
 TOLERANCE = 0.1

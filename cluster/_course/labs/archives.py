@@ -1,7 +1,5 @@
 """Reads folders into files by name, and writes such files as an archive."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 import zipfile

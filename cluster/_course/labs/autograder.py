@@ -1,7 +1,5 @@
 """The zip from which Gradescope builds its grader: this very product, a lab or a challenge, and the teacher's key."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from importlib import metadata

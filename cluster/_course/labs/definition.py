@@ -1,7 +1,5 @@
 """A lab as its folder defines it: lab.yaml, README.md, skeleton/, reference/ and wrong.yaml."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

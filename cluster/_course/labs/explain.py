@@ -1,7 +1,5 @@
 """A grade in words, and a failure in five lines."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from pathlib import Path

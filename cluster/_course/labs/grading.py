@@ -1,7 +1,5 @@
 """From a solution and seeds to points. What is unknown, crashed or was never seen at work earns none."""
 
-from __future__ import annotations
-
 import hmac
 import math
 from collections.abc import Iterator, Mapping, Sequence

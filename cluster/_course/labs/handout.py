@@ -1,7 +1,5 @@
 """New folders: a student's copy of a lab, and a teacher's."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

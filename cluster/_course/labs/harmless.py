@@ -1,7 +1,5 @@
 """A lab's harmless.yaml: the mutants that rightly keep their points, and those that a later lab judges."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass, field

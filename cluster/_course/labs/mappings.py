@@ -1,7 +1,5 @@
 """Makes values from the mappings in a lab's files."""
 
-from __future__ import annotations
-
 from dataclasses import MISSING, fields
 from typing import Any, TypeVar, get_type_hints
 

@@ -3,8 +3,6 @@
 The syntax tree says where a change goes, and the change is made in the text, so that all other lines stay as they are.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import Counter

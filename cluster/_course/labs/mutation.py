@@ -1,7 +1,5 @@
 """Plays the mutants of a lab's reference until they lose points, and reports those that keep them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass

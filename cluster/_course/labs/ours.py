@@ -4,8 +4,6 @@ A solution imports our `raft.py` of lab 2 as the module `ours_02_raft`, so its c
 Only the labs that build on lab 2 have that module, so a file that imports it is no answer to lab 2 itself.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """Makes the wheel that students install: this product, with a teacher's choice of labs and no readable solution."""
 
-from __future__ import annotations
-
 import base64
 import csv
 import hashlib

@@ -1,7 +1,5 @@
 """A traced trial as the page that every run of the product has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._course.labs.simulation import Simulation

@@ -1,7 +1,5 @@
 """Grades for other programs: Gradescope, Classroom 50, JUnit, CSV."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json
@@ -123,7 +121,7 @@ def earlier_points(text: str, place: str) -> dict[str, int]:
     """By the `cell` of the folder, from a `table`."""
     try:
         return {row["folder"]: int(row["points"]) for row in csv.DictReader(io.StringIO(text)) if row["points"] != ""}
-    except (KeyError, ValueError, TypeError, csv.Error):
+    except KeyError, ValueError, TypeError, csv.Error:
         raise UsageError("not a table of grades", place=place, remedy="name a file that --csv wrote") from None
 
 

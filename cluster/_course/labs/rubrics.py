@@ -1,7 +1,5 @@
 """The rubrics by which the points of a lab's checks become a mark."""
 
-from __future__ import annotations
-
 POINTS, SAFETY = "points", "safety"
 RUBRICS = (POINTS, SAFETY)
 """Under `points` the checks add up. Under `safety` they do too, but an unsafe failure limits their sum."""

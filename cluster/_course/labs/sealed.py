@@ -3,8 +3,6 @@
 This is no encryption. A program that runs on a student's machine cannot hide anything from its owner.
 """
 
-from __future__ import annotations
-
 import json
 import zlib
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ A queue of callbacks rather than a world of `cluster._world.sim`: cores need no 
 milliseconds.
 """
 
-from __future__ import annotations
-
 import heapq
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Finds the solution in what a student has handed in, and grades it."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """All that happened in a trial: as lines to read, and as the journal from which its page is drawn."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

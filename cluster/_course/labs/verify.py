@@ -1,7 +1,5 @@
 """Does a lab grade fairly: full points for the reference, none for the skeleton, each wrong solution caught?"""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The bars of a run: messages for each operation, and the median and the maximum of latencies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from cluster._course.maelstrom.settings import Settings

@@ -1,7 +1,5 @@
 """The Gossip Glomers challenges (https://fly.io/dist-sys/), each as the runs that its page asks for."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

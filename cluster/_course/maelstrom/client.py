@@ -1,7 +1,5 @@
 """A client of one node: one request at a time, each an operation of the history."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Grades a program in any language on one of the challenges, under seeds that are drawn from the teacher's key."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Runs foreign nodes and judges them: the workload's check, whether they answer, whether their seed repeats."""
 
-from __future__ import annotations
-
 import math
 import tempfile
 from collections import Counter

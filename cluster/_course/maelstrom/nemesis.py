@@ -1,7 +1,5 @@
 """The timeline of a run: faults drawn for `--nemesis`, and entries of the scenario language from `--fault`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """One boot of a node: carries lines between its process and its host's bus, freely or in turns."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Turns the options of `lab run`, given by a user or by a challenge, into the settings of a run."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

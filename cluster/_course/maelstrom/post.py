@@ -1,7 +1,5 @@
 """What all senders of a run share: addresses, the clients' requests, counts, and the transcript of messages."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import TextIO

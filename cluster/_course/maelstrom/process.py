@@ -1,7 +1,5 @@
 """The process of one boot of a node: its pipes, its folders, and the limits on what it may use."""
 
-from __future__ import annotations
-
 import math
 import os
 import select

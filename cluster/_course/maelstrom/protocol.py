@@ -1,7 +1,5 @@
 """Maelstrom's messages: reading a line of a node, the shapes of answers, and what error codes mean."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, NoReturn
@@ -77,7 +75,7 @@ _DECODER = json.JSONDecoder(parse_constant=_no_constant)
 def parse_line(line: bytes, node: str) -> Message:
     try:
         message = _DECODER.decode(line.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ProtocolError("it is not JSON; print one message a line to stdout, and all else to stderr") from None
     if type(message) is not dict or type(message.get("dest")) is not str or type(message.get("body")) is not dict:
         raise ProtocolError(f'it is not a message; one is {{"src": "{node}", "dest": "...", "body": {{...}}}}')

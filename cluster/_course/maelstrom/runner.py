@@ -1,7 +1,5 @@
 """One run of foreign nodes: boot, clients under faults, healing, final reads."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The services that nodes may ask: three key-value stores, each as weak as its name allows, and timestamps."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping
 from itertools import count

@@ -1,7 +1,5 @@
 """What a run of foreign nodes is asked to do."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Maelstrom's ten workloads: what clients ask, the shapes of the answers, and the check of each."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence

@@ -3,8 +3,6 @@
 Nodes that take turns run on virtual time. For all others the simulator is held to the pace of the wall clock.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import math

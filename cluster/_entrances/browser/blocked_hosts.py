@@ -9,8 +9,6 @@ For example, node-0 calls `queue.Queue().get()` in line 7 of node.py. The innerm
 `queue`, and the first of the user's is in node.py. After 10 s the verdict names node-0 and node.py:7.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import FrameType
 

@@ -1,7 +1,5 @@
 """Turns scenarios into lessons that a browser can play, with the Python files of their hosts and rules."""
 
-from __future__ import annotations
-
 import ast
 import importlib.util
 import os

@@ -1,7 +1,5 @@
 """The lessons that a site has, as `lesson_packing.py` has packed them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, replace

@@ -3,8 +3,6 @@
 A link is text from anyone. So it is bounded, and it can hold only what its reader could have clicked or typed.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re
@@ -105,7 +103,7 @@ def read_link(link: str) -> Moment:
         text = unpacker.decompress(base64.urlsafe_b64decode(link + "==="), MOST_BYTES)
         _require(not unpacker.unconsumed_tail, f"holds more than {MOST_BYTES:,} bytes")
         data = json.loads(text if unpacker.eof else b"")
-    except (ValueError, zlib.error, RecursionError):
+    except ValueError, zlib.error, RecursionError:
         raise UsageError("this link is damaged", remedy="copy all of it, since some programs cut long ones") from None
     _require(isinstance(data, dict) and data.get("format") == FORMAT, "has a format that this release does not know")
     moment = parse(Moment, data, place="link")

@@ -5,8 +5,6 @@ Besides those of `ui/operations.py`, it has the operations `open`, `recover`, `l
 hold up the cluster, so `verify` goes to a second worker, which has opened a link to the present (static.js).
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import math

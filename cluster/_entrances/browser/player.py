@@ -4,8 +4,6 @@ The page's own connection, the clicks and the commands all run in the cluster's 
 has come to rest. So the options of `up` and the times of the inputs determine the run, message for message.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import time

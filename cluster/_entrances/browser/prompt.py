@@ -4,8 +4,6 @@ A command blocks in `asyncio.run`, which nothing may do here. So that call inter
 awaited. The command then starts again with that outcome at hand, and prints nothing until it has got as far as before.
 """
 
-from __future__ import annotations
-
 import asyncio
 import codecs
 import io

@@ -1,7 +1,5 @@
 """Writes the static folder of `capstan ui --static`, with Pyodide from npm's registry."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import hashlib
@@ -80,7 +78,7 @@ def _earlier_files(folder: Path) -> list[str]:
     try:
         listed = json.loads((folder / _MARK).read_bytes())["files"]
         return [name for name in listed if (folder / name).resolve().is_relative_to(folder.resolve())]
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         raise UsageError(
             "this folder has other files", place=str(folder), remedy="name a new or an empty one"
         ) from None

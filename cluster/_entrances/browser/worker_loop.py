@@ -4,8 +4,6 @@ Its clock moves only while nothing is ready. So no timer of real time comes betw
 cluster's time, whose order must be the same in each repetition.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Says which unit a number got that was typed without one: `delay 100` is easily meant as milliseconds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._base.units import format_number, is_bare_number

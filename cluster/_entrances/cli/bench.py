@@ -1,7 +1,5 @@
 """`bench NAME`: run one benchmark or all, and print the rows."""
 
-from __future__ import annotations
-
 import importlib
 from typing import TYPE_CHECKING, Any
 

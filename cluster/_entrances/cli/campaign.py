@@ -4,8 +4,6 @@ The exit status is 0 if all seeds hold, and 1 if one is violated or does not rep
 and 130 after Ctrl-C.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

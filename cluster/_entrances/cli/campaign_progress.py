@@ -3,8 +3,6 @@
 The bar is drawn only on a terminal; a pipe gets whole lines and nothing else.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping
 from typing import TextIO

@@ -1,7 +1,5 @@
 """The smallest failing scenario of a campaign or a hunt, in words and as JSON."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._experiments.campaign.artifacts import Minimal

@@ -3,8 +3,6 @@
 Processes of its own are stopped however it ends; those that a killed command has left are stopped by the next one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -1,7 +1,5 @@
 """Declares the options that only `cap -f` has, and prints its answer."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Runs `cap` for several lengths of the cut, one after the other, and shows them as a sweep."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import product
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`certs`: show and renew the certificates of a cluster."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """`check`: run checks on a history, or on the folder of a run; or write a history in another format."""
 
-from __future__ import annotations
-
 import gc
 import io
 import time

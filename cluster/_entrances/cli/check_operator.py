@@ -1,7 +1,5 @@
 """`check-operator`: is an operator safe on a stale cache?"""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import tempfile

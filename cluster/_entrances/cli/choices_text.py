@@ -1,7 +1,5 @@
 """Words what `time choices` has found."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

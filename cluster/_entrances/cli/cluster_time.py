@@ -1,7 +1,5 @@
 """time: stops the time of a simulated cluster, sets its speed, steps it, makes choices, and goes back."""
 
-from __future__ import annotations
-
 import math
 import re
 import sys

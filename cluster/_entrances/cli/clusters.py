@@ -1,7 +1,5 @@
 """The command `ls`, which lists the clusters of this account, in whatever folder they are."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -62,7 +60,7 @@ def _row(where: Path, state: str, stop: str | None = None) -> Row:
     name, folder = (where.name, where.parent.parent) if where.parent.name == STATE else ("-", where)
     try:
         spec = load_spec(where)
-    except (UsageError, OSError):  # `doctor` says what is wrong with it
+    except UsageError, OSError:  # `doctor` says what is wrong with it
         return Row(name, state, str(folder), None, None, [], stop)
     return Row(name, state, str(folder), spec.masters, spec.workers, list(Layout.of(where).members()), stop)
 

@@ -1,7 +1,5 @@
 """The names of all commands, and what the help says about each. It imports none of them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 SECTIONS: dict[str, dict[str, tuple[str, str]]] = {

@@ -1,7 +1,5 @@
 """The command `compile`, which compiles the cores of the installation that it runs in."""
 
-from __future__ import annotations
-
 import os
 
 import click

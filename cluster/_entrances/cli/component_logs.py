@@ -1,7 +1,5 @@
 """`logs --component store-0`: the log or the journal of one of the cluster's own processes, whether it runs or not."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

@@ -1,7 +1,5 @@
 """container run, ps, logs, exec, port, stats, rm: docker's words, carried out with pods and Services."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import sys

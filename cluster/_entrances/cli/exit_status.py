@@ -1,7 +1,5 @@
 """The exit statuses that several commands share."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -1,7 +1,5 @@
 """The command `export` writes the tables of a recorded run as CSV."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from pathlib import Path

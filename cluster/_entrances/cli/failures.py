@@ -1,7 +1,5 @@
 """failures: computes the table of failure modes, prints it, and writes its page."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import signal

@@ -1,8 +1,6 @@
 """kill, pause, resume, restart, poweroff, poweron, partition, isolate, delay, loss: each carries out one entry of a
 timeline on the running cluster, and leaves it in force; `faults` lists the faults, and `heal` ends them."""
 
-from __future__ import annotations
-
 import errno
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """The commands `federation up`, `status`, `join`, `leave` and `down`, which manage several clusters under one hub."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 import time

@@ -1,7 +1,5 @@
 """gym: a cluster in which something breaks unannounced; the commands with which one names and mends it."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 import textwrap

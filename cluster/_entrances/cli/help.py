@@ -1,7 +1,5 @@
 """help and version: what the program says about itself."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """The table of `status`: a row for each host, or in a large cluster one for each pack or group of workers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The command `hunt`, which searches the seeds of a scenario's nemesis for runs that break a promise."""
 
-from __future__ import annotations
-
 import difflib
 import math
 import re

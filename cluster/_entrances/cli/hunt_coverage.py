@@ -1,7 +1,5 @@
 """Says what an aimed hunt has covered and what it has never reached, in words and as JSON."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """What `capstan hunt` prints: its progress, its summary, and the shrunk scenario of each finding."""
 
-from __future__ import annotations
-
 import json
 import math
 import shlex

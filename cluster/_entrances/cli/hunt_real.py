@@ -1,7 +1,5 @@
 """`capstan hunt` and `run --seeds` on real containers: their options, and what they print."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import time

@@ -1,7 +1,5 @@
 """The beginning of `hunt -f`: the faults of `survive`, once each and in the simulator, before any seed is drawn."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

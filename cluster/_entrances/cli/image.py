@@ -1,7 +1,5 @@
 """image ls, load, pull, build, tag, inspect, rm, prune: the registry that the nearest clusters pull from."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from dataclasses import asdict

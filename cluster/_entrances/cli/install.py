@@ -1,7 +1,5 @@
 """The command `install`, which adds a package that cannot be one of Capstan's dependencies."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import sys

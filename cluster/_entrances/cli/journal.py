@@ -1,7 +1,5 @@
 """`logs --journal`: the messages of chosen hosts and kinds, of a cluster or of a recorded run."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections import deque

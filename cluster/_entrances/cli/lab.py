@@ -1,7 +1,5 @@
 """`lab`: the course, for students (list, start, check) and teachers (pack, grade, new, verify, gradescope)."""
 
-from __future__ import annotations
-
 import getpass
 import math
 import os

@@ -1,7 +1,5 @@
 """The command `lab grade` grades the hand-ins of a class under hidden seeds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext

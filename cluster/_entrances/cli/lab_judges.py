@@ -1,7 +1,5 @@
 """The two ways to grade the hand-ins of a class: solutions of a lab side by side, and programs one after the other."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import sys

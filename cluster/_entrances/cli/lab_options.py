@@ -1,7 +1,5 @@
 """The options and checks that several `lab` commands share."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

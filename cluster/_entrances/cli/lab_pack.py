@@ -1,7 +1,5 @@
 """The command `lab pack` makes what students install."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """`lab check --seed` and `--order` repeat one run of a solution, and write its trace and its page."""
 
-from __future__ import annotations
-
 import tempfile
 import webbrowser
 from collections.abc import Sequence

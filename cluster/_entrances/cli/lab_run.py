@@ -1,7 +1,5 @@
 """`lab run`: a program in any language as the nodes of one of Maelstrom's workloads, under faults, judged."""
 
-from __future__ import annotations
-
 import math
 import secrets
 import shlex

@@ -1,7 +1,5 @@
 """The command `lab up` starts a cluster in which a student's solutions take the place of our components."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

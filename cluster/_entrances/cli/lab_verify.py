@@ -1,7 +1,5 @@
 """The command `lab verify` tests that a reference has full points, and that wrong solutions and mutants lose some."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from functools import partial
@@ -124,7 +122,7 @@ def _loss_of(mutation: Mutation, seeds: int, player: Solution, mutant: Mutant) -
     try:
         loss = mutation.play(mutant, player.process, seeds)
         return loss if loss or mutant in mutation.harmless else mutation.search(mutant, player.process)
-    except (UnfairReference, UsageError):
+    except UnfairReference, UsageError:
         raise
     except Exception as error:  # a student with this mistake would get a traceback and no grade
         return repr(error)

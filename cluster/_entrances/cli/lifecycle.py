@@ -1,7 +1,5 @@
 """up, down, status, node: start and stop a cluster of processes, and change its workers."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 import sys

@@ -4,8 +4,6 @@ A command's module is imported only when it is called, to keep the start short. 
 failed, or is violated; 2 wrong arguments, or unknown; 130 interrupted.
 """
 
-from __future__ import annotations
-
 import importlib
 import io
 import os

@@ -1,7 +1,5 @@
 """Objects as text, as kubectl prints them: tables, YAML, JSON, names."""
 
-from __future__ import annotations
-
 import functools
 import json
 import sys

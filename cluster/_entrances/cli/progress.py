@@ -1,7 +1,5 @@
 """What a long computation is doing, on standard error every few seconds; nothing for a short one."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

@@ -1,7 +1,5 @@
 """The command reference (docs/reference/cli.md), made from the commands themselves."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Iterator

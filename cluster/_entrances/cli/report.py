@@ -1,7 +1,5 @@
 """`report`: the HTML page of a recorded run, or of two runs side by side."""
 
-from __future__ import annotations
-
 import webbrowser
 from pathlib import Path
 

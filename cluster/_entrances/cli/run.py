@@ -4,8 +4,6 @@ Real processes are the run's own, or those of a running cluster (--cluster). How
 nothing of it is left there.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """run-on: a program of the user's as a process of one of the cluster's machines, with that machine's network."""
 
-from __future__ import annotations
-
 import os
 import selectors
 import signal

@@ -1,7 +1,5 @@
 """scenario list, show, check, schema, convert: scenario files, without running one (`run.py` does that)."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

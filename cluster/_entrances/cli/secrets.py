@@ -1,7 +1,5 @@
 """`secrets`: show, rotate and remove the keys that encrypt Secrets in the store. The apiservers do the encrypting."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

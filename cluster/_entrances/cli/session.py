@@ -1,7 +1,5 @@
 """What all commands about a cluster share: the option `--cluster`, and an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from functools import wraps

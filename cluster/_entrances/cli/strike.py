@@ -3,8 +3,6 @@
 Exit status: 0 done (an `await` held), 1 it could not be done or did not hold, 2 unknown, or it hit nothing.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 

@@ -1,7 +1,5 @@
 """The command `survive`, which says what will take an application down, and what mends it."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """sweep: carries out a sweep file or `capstan run FILE --vary ...`, and prints a sweep, also that of `cap`."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import textwrap

@@ -4,8 +4,6 @@ A command prints as usual. The filter knows what the command has learnt on its w
 command has to name: its arguments, the arguments of its cluster's added hosts, and for errors the files that it has
 read. Searching these needs slow imports, so it is done at the first output, and only if a word in them suggests it."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -5,8 +5,6 @@ Each part does something, measures it, and compares the result with what was exp
 expectation held.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

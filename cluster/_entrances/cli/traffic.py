@@ -1,7 +1,5 @@
 """trace: the way of one connection over the data path; policy table: what NetworkPolicies allow between pods."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import AsyncIterator, Collection, Mapping

@@ -3,8 +3,6 @@
 Click's own parser stops at the first mistake and runs the callbacks of options, so completion and advice use this one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """`ui`: serve the live page until the command is interrupted."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 import signal

@@ -1,7 +1,5 @@
 """What `up` and `down` have in common with `federation up` and `federation down`."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Tells the user where the shell reaches a cluster whose pod network is private."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Iterable, Iterator, Sequence

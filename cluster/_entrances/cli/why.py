@@ -1,7 +1,5 @@
 """`why`: the chain of recorded decisions from a fault or a request to what a cluster or a run shows."""
 
-from __future__ import annotations
-
 import json
 import math
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 The bugs are in the tests (tests/zoo) and are loaded by name, so that the installed program cannot contain one.
 """
 
-from __future__ import annotations
-
 import difflib
 import importlib
 import importlib.util

@@ -1,7 +1,5 @@
 """Reads the causes and incidents in incidents.yaml, and draws one by a seed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field

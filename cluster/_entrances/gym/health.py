@@ -1,7 +1,5 @@
 """Examines the gym's cluster. It knows nothing of the incident, so every remedy that works counts."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from contextlib import suppress

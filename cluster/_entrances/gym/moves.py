@@ -3,8 +3,6 @@
 `where` is the folder of the gym's cluster. Each move raises UsageError if there is no round.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace

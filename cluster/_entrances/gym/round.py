@@ -1,7 +1,5 @@
 """One round in the gym: what the player has done, and the judgement of it. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -41,7 +39,7 @@ def normal_place(place: str, machines: Machines, by_machine: bool) -> str:
         return machines.get(place, place) if by_machine else place
     try:
         kind = lookup(word)
-    except (StatusError, UsageError):
+    except StatusError, UsageError:
         raise UsageError(f"unknown kind {word[:80]!r}", remedy=remedy) from None
     return name if kind.kind == "Node" else f"{kind.singular}/{name}"
 

@@ -1,7 +1,5 @@
 """The gym's cluster and its workload, a shop of three Deployments with their Services and settings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._base.config import ClusterSpec, Timing

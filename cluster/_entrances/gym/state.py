@@ -3,8 +3,6 @@
 Run as a program, it waits for that moment in the background. Should it be gone by then, the next command strikes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import json

@@ -1,7 +1,5 @@
 """Brings an incident about in a running cluster, in either world."""
 
-from __future__ import annotations
-
 from string import Template
 
 from cluster._entrances.gym.catalogue import Incident

@@ -1,7 +1,5 @@
 """The blocking form of a cluster, for scripts, notebooks and tests. Each method runs that of `AsyncCluster`."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Coroutine, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The blocking form of a federation. Each method runs that of `AsyncFederation`."""
 
-from __future__ import annotations
-
 from collections.abc import Coroutine, Mapping
 from typing import Any, Self
 

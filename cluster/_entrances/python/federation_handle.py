@@ -1,7 +1,5 @@
 """The object that is a running federation, of processes or simulated."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """The public object for a running cluster. Its methods are short: each names the module that does the work."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence

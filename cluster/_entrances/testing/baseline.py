@@ -1,7 +1,5 @@
 """The objects that a cluster had at one moment, and the way back to them through the API, so that watches go on."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 

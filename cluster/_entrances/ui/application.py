@@ -1,7 +1,5 @@
 """Joins what is known of a cluster's objects: Services with their endpoints and answers, pods with their owners."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """The files of the live page, some of which it shares with the report."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cluster._base.listing import entries

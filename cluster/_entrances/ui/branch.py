@@ -4,8 +4,6 @@ Entries keep their positions, from which their random numbers come. One that is 
 strike beside it: an `await` sends requests, so the past would be another without it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import replace

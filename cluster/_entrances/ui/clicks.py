@@ -1,7 +1,5 @@
 """A click is an entry of a timeline: how it is read, the command that does the same, and its form in a scenario."""
 
-from __future__ import annotations
-
 import math
 import shlex
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """The page's clients: one on each master, and on each side of a cut that has none. All write and read one key."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

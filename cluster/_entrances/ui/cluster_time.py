@@ -1,7 +1,5 @@
 """Carries out the page's buttons for the time of a simulated cluster, and names the command that does the same."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping
 from typing import Any

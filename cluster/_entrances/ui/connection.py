@@ -1,7 +1,5 @@
 """The page's connection to a running cluster: feeds a picture from its supervisor, journals, members and API."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections import defaultdict

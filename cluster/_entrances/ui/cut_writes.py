@@ -1,7 +1,5 @@
 """What became of the writes of one key during a cut, as far as its clients have seen."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Hashable, Sequence

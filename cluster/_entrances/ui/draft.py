@@ -1,7 +1,5 @@
 """The scenario that grows with each click."""
 
-from __future__ import annotations
-
 import math
 import textwrap
 from collections.abc import Collection, Mapping, Sequence

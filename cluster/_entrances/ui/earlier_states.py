@@ -1,7 +1,5 @@
 """Reads the states that hosts have shown before a page's connection, since a note has only what has changed."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The state of the cluster in sentences: a headline, and a few about the store for each side of a cut."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

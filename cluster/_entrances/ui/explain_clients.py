@@ -1,7 +1,5 @@
 """What the clients of the store have seen, in the page's words: on each side of a cut, and after its healing."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from typing import Any
 

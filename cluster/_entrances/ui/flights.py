@@ -1,7 +1,5 @@
 """The single messages between machines, which the map draws while a simulated cluster is slow or stopped."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from operator import itemgetter
 from typing import Any

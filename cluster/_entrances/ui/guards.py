@@ -3,8 +3,6 @@
 There is no cookie: cookies do not know ports, so every pod that is forwarded to 127.0.0.1 would get it.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable
 

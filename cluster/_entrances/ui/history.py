@@ -1,7 +1,5 @@
 """The states of a picture over time: its changes as JSON, with a whole state now and then to begin from."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field

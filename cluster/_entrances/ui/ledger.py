@@ -1,7 +1,5 @@
 """The CAP ledger, counted as operations end: what the clients on each machine got since the faults last changed."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence

@@ -1,7 +1,5 @@
 """The latest messages on a link, for as long as a page keeps asking for them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict
 from contextlib import closing

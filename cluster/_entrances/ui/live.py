@@ -1,7 +1,5 @@
 """One cluster on the page: its history and draft, which stay, and a connection for as long as a page is open."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math
@@ -323,7 +321,7 @@ class Live:
             async with asyncio.timeout(LOG_TIMEOUT), stream as chunks:
                 async for chunk in chunks:
                     data = (data + chunk)[-LOG_BYTES:]
-        except (UsageError, TimeoutError):
+        except UsageError, TimeoutError:
             if not self.connection.in_gym:
                 raise
             raise UsageError(

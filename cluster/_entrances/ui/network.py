@@ -1,7 +1,5 @@
 """What faults make of the network: the state of each link between machines, and the sides of a cut."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import permutations, product

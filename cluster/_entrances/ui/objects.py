@@ -1,7 +1,5 @@
 """API objects as the page needs them: the few fields that it draws, and manifests that create them again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

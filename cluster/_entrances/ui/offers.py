@@ -1,7 +1,5 @@
 """The checks that the page offers for the draft: first the few that fit its clicks, then the others by subject."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._entrances.ui.draft import Draft

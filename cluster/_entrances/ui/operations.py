@@ -1,7 +1,5 @@
 """What a page can ask for and do, by name; and the clusters and runs that all open pages share."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping

@@ -4,8 +4,6 @@ host/NAME  member/NAME  holder/LEASE  object/KIND/NAMESPACE/NAME  fault/ID  even
 cluster  problem  headline  latest  links  traffic  flights  sides  lastCut  healed  round  labs
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Names a clicked worker by the pods that it runs, since a new cluster places them on other workers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A recorded run as a history of pictures, so that the page shows it as it shows a cluster's past."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import replace

@@ -4,8 +4,6 @@ Nothing is sent unasked: a request shows in the application's log, moves a round
 hit of the faults on its way.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 A scenario runs as the command `run`. A whole `survive` counts as one run. The replays of `why --verify` run as a
 command too, and are not listed."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging
@@ -347,7 +345,7 @@ def _read(folder: Path, when: float) -> Job:
             job.result = read_answer(folder)
         except UsageError as error:
             job.result["reason"] = str(error)
-        except (OSError, ValueError, LookupError, TypeError):
+        except OSError, ValueError, LookupError, TypeError:
             job.result["reason"] = f"its {ANSWER} cannot be read; run `{command_line('survive')}` again"
         return job
     try:
@@ -356,7 +354,7 @@ def _read(folder: Path, when: float) -> Job:
         job.result |= {"title": meta.get("title") or folder.name, "reason": meta.get("problem") or "it is not judged"}
         if (folder / run_directory.VERDICT).exists():
             job.result |= _result(job)
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         job.result["reason"] = f"its files cannot be read; `{command_line('check', folder)}` says why"
     return job
 

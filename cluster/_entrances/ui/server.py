@@ -5,8 +5,6 @@ GET  /reports/RUN/FILE  a run's report or comparison        POST /api/NAME  an o
 GET  /stream            WebSocket: {token, cluster}, then the whole state, then what has changed (null: it is gone)
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """The user's choices as the page shows them: what can be chosen, and those in force as faults."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

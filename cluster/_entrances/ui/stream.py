@@ -1,7 +1,5 @@
 """Sends a page the changes of its state, whatever carries them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

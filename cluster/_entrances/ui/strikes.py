@@ -1,7 +1,5 @@
 """Carries out clicks on a running cluster, undoes their faults, and lists all faults in force, whatever made them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress

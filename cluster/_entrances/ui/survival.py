@@ -1,7 +1,5 @@
 """What the page shows of `survive`: the faults to choose from, and the answer that lies in a folder."""
 
-from __future__ import annotations
-
 import json
 import math
 from pathlib import Path

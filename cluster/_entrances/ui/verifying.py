@@ -1,7 +1,5 @@
 """Words the results of `why --verify` for the page: the headline, a line for each replay, and the command."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """A Service or an Ingress whose answers the user has watched, and the parts of a scenario that ask it in turn."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

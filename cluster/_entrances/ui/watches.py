@@ -1,7 +1,5 @@
 """Watches the API objects that the page shows, through an apiserver that still reaches the store."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The answers of `capstan why` for the page, about a running cluster or a run that it replays."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from functools import lru_cache, partial

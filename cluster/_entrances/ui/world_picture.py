@@ -9,8 +9,6 @@ state/HOST       the view of what the host shows (state_views.py)
 before/MEMBER    the role and the term that a member of the store had before their latest change, and its `latest` role
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Carries an aimed hunt to its folders. A finding of the search is written at once, since no seed alone repeats it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cluster._experiments.campaign import aimed_job, artifacts

@@ -7,8 +7,6 @@ Some runs are the drawn plans of seeds, as in any hunt. They are longer, and hav
 faults of the store and of the cluster, and clocks that drift or are set back.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Iterator, Sequence

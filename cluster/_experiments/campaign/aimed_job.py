@@ -1,7 +1,5 @@
 """The job of an aimed hunt: it makes one attempt of the search, or plays the drawn plan of a seed."""
 
-from __future__ import annotations
-
 import math
 import pickle
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Folders of runs that failed, and of the smallest one: they are run again, which gives the same to the byte."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime

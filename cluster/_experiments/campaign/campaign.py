@@ -1,7 +1,5 @@
 """The campaign itself: every seed once, some twice, results as they come."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ An abstract state is a mark, a pair of marks that followed each other on one hos
 that was in force. A run without a new state may still differ from all others in ways that these do not show.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterator

@@ -6,8 +6,6 @@ only what loses its workers then is named (Dask blames whatever a dead worker ha
 one result.
 """
 
-from __future__ import annotations
-
 import importlib
 import queue
 import threading

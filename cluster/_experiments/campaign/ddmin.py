@@ -1,7 +1,5 @@
 """Delta debugging: the smallest thing that still fails, found by taking parts away (Zeller and Hildebrandt 2002)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TypeVar
 

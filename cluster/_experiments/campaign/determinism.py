@@ -1,7 +1,5 @@
 """Is a seed run twice the same run? Where two of them part."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 A driver reports through its `on_` callbacks, and holds what it has found at any moment, so Ctrl-C loses nothing.
 """
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable

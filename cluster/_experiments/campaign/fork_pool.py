@@ -8,8 +8,6 @@ A task's variant lists under `checkpoints` a key for each such call. Tasks share
 to it, and all share the imports. The processes form a tree: those at checkpoints wait, and up to `size` others work.
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 import signal

@@ -9,8 +9,6 @@ The pool kills a process before it closes its socket. So a closed socket means t
 whole process group ends.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

@@ -1,7 +1,5 @@
 """The messages between a campaign and its workers: frames of msgpack on pipes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import IO, Any
 

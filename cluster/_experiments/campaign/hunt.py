@@ -1,7 +1,5 @@
 """A hunt: a campaign that tries one seed after the other until a limit is reached, and groups what it finds by kind."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable

@@ -6,8 +6,6 @@ It is called once in each worker, and what it returns once for each seed.
     result, records = runs(seed, True)         # records only if they are wanted
 """
 
-from __future__ import annotations
-
 import importlib
 import time
 import traceback

@@ -3,8 +3,6 @@
 The marks are grouped by the part of a cluster that can reach them, so that a campaign misses only those that apply.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from cluster._base.node_hosts import kubelet_of

@@ -3,8 +3,6 @@
 What a shrinker then takes away, it takes from here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial

@@ -4,8 +4,6 @@ A worker that dies, or is at one seed for too long, is named with the seed that 
 go to other workers. No process is left when the pool is closed.
 """
 
-from __future__ import annotations
-
 import selectors
 import time
 from collections import deque

@@ -6,8 +6,6 @@ which differs from run to run. So a plan that fails now and then is made stronge
 in turn. Delta debugging comes last.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

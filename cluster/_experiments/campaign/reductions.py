@@ -3,8 +3,6 @@
 Each candidate is a scenario of its own; whether it can run at all shows when it is run.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """What became of one seed: small enough to send and to keep by the ten thousand."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """The job of a campaign over a scenario: simulate it with a seed, judge it, and summarize the result."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Which seeds: "1000" or "500:1500", and which of them are run twice."""
 
-from __future__ import annotations
-
 from random import Random
 
 from cluster._base.errors import UsageError

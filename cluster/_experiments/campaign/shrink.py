@@ -5,8 +5,6 @@ schedules by priority besides random latency, before it counts as one that does 
 gets no schedule that the user did not ask for, so that its smallest file fails by itself.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Figures of a campaign so far: counts by outcome and check, rate, virtual time, the slowest runs, hits of faults."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field

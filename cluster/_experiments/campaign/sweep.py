@@ -1,7 +1,5 @@
 """Simulates several scenarios under the same seeds, on the pools that campaigns have."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from itertools import islice

@@ -9,8 +9,6 @@ campaign decides when it ends. If the campaign is killed, so is the worker, unle
 `ends_with_input`: such a job has faults to undo first, and sees to its own end.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

@@ -3,8 +3,6 @@
 Each process has a hash seed of its own, so that a run that depends on the order of a set differs between two of them.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -8,8 +8,6 @@ If the run has not seen all connections, as in the folders of earlier releases, 
 It then consists of all pods, and `unseen` says why.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

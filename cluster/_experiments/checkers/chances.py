@@ -1,7 +1,5 @@
 """Counts the chances that a check had to fail: the operations that a fault could have spoilt."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 

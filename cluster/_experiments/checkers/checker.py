@@ -1,7 +1,5 @@
 """What a check is, what it finds in a run, and the verdict over a run that its checks' findings add up to."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """Says by which rule the clients of a run were put on the sides of its partitions, and where they were."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._base.cluster_names import split

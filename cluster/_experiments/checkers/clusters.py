@@ -1,7 +1,5 @@
 """Says which clusters of a federation a check judges, and joins its findings in them to one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TypeVar

@@ -1,7 +1,5 @@
 """What the control runs of an experiment have shown about each of its checks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Says which crash point of a sweep a violation has followed, and so after which call the power failed."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The states are tried once, at the end of the run (`execution/crash_states`). So judging a run's folder starts nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check

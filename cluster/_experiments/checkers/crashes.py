@@ -1,7 +1,5 @@
 """Finds the programs that have stopped working by themselves: what each wrote last, and which fault came before."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

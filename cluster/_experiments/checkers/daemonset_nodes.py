@@ -3,8 +3,6 @@
 The rule is that for applications in `fairness.py`. The check is unknown if the faults hit only other workers or pods.
 It stays ok, and names each DaemonSet that was spared, if a fault named the control plane or touched another one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cluster._experiments.checkers.application import Application, changes_touching, struck_targets, touch_of, with_pods

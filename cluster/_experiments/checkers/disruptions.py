@@ -4,8 +4,6 @@ A cut touches no container, yet the control plane then marks the pods behind it 
 Such a disruption is due to the faults on the pod's node. If there are none and the control plane has decided it, it is
 due to the faults on other machines: a cut around the only master loses every node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from cluster._experiments.checkers.fault_windows import fault_end, hitting, machine_of

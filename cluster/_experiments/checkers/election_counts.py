@@ -1,7 +1,5 @@
 """The check `elections`, which counts the campaigns, terms and leaders of a role, and times how long it had none."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds the elections of a run, and says whether its faults have spared the leader of the store."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._experiments.checkers.application import struck_targets

@@ -11,8 +11,6 @@ Killed containers and deleted pods (`pod_outages`) are judged only in a run with
 steps of the two have the same names and count from different moments.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

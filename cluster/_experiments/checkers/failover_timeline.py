@@ -1,7 +1,5 @@
 """Failover of a lost node's pods, step by step from watch events, beside what the timers predict."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -7,8 +7,6 @@
 Only an ok needs a fair run. A violation is one whatever the faults did.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """When and where faults were in force: windows of time, sides of partitions, and faults as causes of violations."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The kinds of gaps, each with its key, its rank and its words. A gap is what a run seems to test and did not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 

@@ -20,8 +20,6 @@ check cannot rest on more than it says. In a federation, each cluster has its ow
 other grounds are those of the whole run.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ The run's inspector (cluster/_experiments/execution/inspection) applies their ru
 needs every step of every member. These checks report what it found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, summarize

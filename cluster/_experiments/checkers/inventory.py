@@ -3,8 +3,6 @@
 All names are the world's (cluster/_base/cluster_names.py): "default/web-0", and in a member "east.default/web-0".
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

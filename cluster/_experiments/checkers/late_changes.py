@@ -4,8 +4,6 @@ A fault with `blocking: true` ends before the next entry begins, so a change tha
 no gap, since an experiment may as well ask whether changes work again after the healing.
 """
 
-from __future__ import annotations
-
 from cluster._experiments.checkers.fault_windows import fault_end, lasting
 from cluster._experiments.history.run import Run
 

@@ -5,8 +5,6 @@ is a time in which a host takes itself for the leader. It *leads* in those parts
 is not paused, no successor has been elected, and no fault keeps it from its majority or from the API.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

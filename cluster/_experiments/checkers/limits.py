@@ -5,8 +5,6 @@ one that no run can break, or rest on a handful of requests. And clients with a 
 their answers, but only after the healing.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

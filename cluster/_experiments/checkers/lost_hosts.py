@@ -1,7 +1,5 @@
 """Finds the leaders and the nodes that a fault has really taken away, and for how long."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields

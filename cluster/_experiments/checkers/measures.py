@@ -1,7 +1,5 @@
 """The figures of a verdict as measures: numbers with a name that is the same in every run of a sweep."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence

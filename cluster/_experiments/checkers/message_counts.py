@@ -1,7 +1,5 @@
 """The check `messages`, which counts what was sent on the bus, in messages and in bytes, and limits it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace

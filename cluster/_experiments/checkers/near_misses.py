@@ -1,7 +1,5 @@
 """Finds the faults that struck an application's pods, and yet missed what its checks of data are about."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

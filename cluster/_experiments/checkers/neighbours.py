@@ -1,7 +1,5 @@
 """Finds, by the observed objects, the pods that a stress in another pod of their node has harmed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._base.cluster_names import HUB, split

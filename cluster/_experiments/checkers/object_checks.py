@@ -3,8 +3,6 @@
 The objects are those that the run's own observer saw, one watch event after the other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

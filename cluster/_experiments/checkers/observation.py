@@ -5,8 +5,6 @@ loses it. In a cluster of the run's own, each apiserver notes every write in the
 its true time, and show which changes are missing.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 Values come from YAML: a duration is a number of seconds or "500ms", a share a number from 0 to 1 or "90%".
 """
 
-from __future__ import annotations
-
 import difflib
 import math
 from collections.abc import Callable, Mapping
@@ -159,7 +157,7 @@ def _plain(value: Any, what: str) -> float:
         raise ValueError(what)
     try:
         return float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise ValueError(what) from None
 
 

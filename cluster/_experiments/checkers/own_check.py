@@ -4,8 +4,6 @@ The program runs once, at the end of the run (`execution/own_checks.py`), and th
 run's folder executes nothing.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections import Counter

@@ -1,7 +1,5 @@
 """Says what a workload's own client must have done for the checks of its operations to hold."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

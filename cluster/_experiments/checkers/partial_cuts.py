@@ -5,8 +5,6 @@ within reach. Either may be meant. So these are gaps only if the scenario shows 
 awaits no reaction, has no other fault, and its checks are of a kind that such a cut cannot put to the test.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._experiments.checkers.application import struck_targets

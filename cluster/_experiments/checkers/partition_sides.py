@@ -4,8 +4,6 @@ A client is on the side of its machine, and without `at` where the cut has put i
 that is on no side counts for the side of each pod that it asked, if its data is judged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

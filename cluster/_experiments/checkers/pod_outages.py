@@ -5,8 +5,6 @@ it depends on more than the timers: on a probe, on a fault that holds the contai
 on a change of the timeline.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ changed later than that before the end. Its finding then has `open_until`. The r
 goes on, so such a check has to work it out from the observed objects alone: reading the journal of real processes would
 hold up the clients."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

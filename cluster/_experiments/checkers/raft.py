@@ -4,8 +4,6 @@ Members write two events: "role" {term, role, leader} at each change, and "log" 
 a few times a second. Source: Ongaro and Ousterhout (2014), figure 3, and Ongaro's thesis.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Says, by the effects of faults, which hosts did not run and which could not reach each other."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from cluster._experiments.checkers.fault_windows import Window, machine_of, merge_windows

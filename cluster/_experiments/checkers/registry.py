@@ -1,7 +1,5 @@
 """All checks by name, and `evaluate`: the verdict of a scenario's checks over a run."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -9,8 +9,6 @@ A *hazard* is a fault or a change of the timeline that struck the subject. It pu
 One such hazard is enough for an ok. Without any, `fairness.py` says that the subject was spared.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Checks of the experiment itself: faults took effect, the steady state held, replicas agree in the end."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

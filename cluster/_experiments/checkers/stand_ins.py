@@ -1,7 +1,5 @@
 """Finds what ran in place of the user's application, or was not enforced around it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase

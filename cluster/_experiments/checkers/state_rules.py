@@ -4,8 +4,6 @@ The function is asked while the run goes on (`execution/rule_watch.py`), and the
 run's folder executes nothing.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Says what a check or a condition judges in one run, and which pods its outcome depends on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property

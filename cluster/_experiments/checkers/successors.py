@@ -6,8 +6,6 @@ the cluster would do afterwards. A cut that ends within the node's grace period 
 A scenario with `tests` has said what it is about, and `work/` judges that instead.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Finds the workloads of own clients whose data no check judges, or whose losses all would miss."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._experiments.checkers.application import Application

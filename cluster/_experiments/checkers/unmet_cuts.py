@@ -13,8 +13,6 @@ workload that is spared on purpose may be compared with one that is not. But a c
 out: its requests can fail without any verdict noticing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase

@@ -4,8 +4,6 @@ Such a fault has hit, so `faults-hit` is content. An ok that the missing consequ
 the same. A fault that a world cannot apply at all is not listed here: it is refused, or it is out of reach.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Says in words what a power cut has done to volumes, and why it has spared some."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._experiments.checkers.numbers import counted

@@ -1,7 +1,5 @@
 """The control of each mechanism, with its words and the checks that it can turn red."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import partial
 

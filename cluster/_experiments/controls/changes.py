@@ -1,7 +1,5 @@
 """Changes a scenario into that of a control."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from itertools import takewhile

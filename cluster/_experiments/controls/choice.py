@@ -1,7 +1,5 @@
 """Chooses the controls of a run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The claims of a run, which are the checks and awaits that a control should turn red."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """What a control is."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ Only a control that the scenario names, under `tests` or as a variant, can chang
 because the experiment is about something else.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Lets a run wait until its workloads have been answered again."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._experiments.execution.run_log import RunLog

@@ -4,8 +4,6 @@ A write that gets no answer is not repeated, since it may have been carried out.
 `apply` would wait for apiserver-0 and fail, although two others work. A command asks the world first, and so does this.
 """
 
-from __future__ import annotations
-
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.store_cuts import is_cut_off
 from cluster._experiments.scenario.actions import ACTIONS

@@ -3,8 +3,6 @@
 It sends no request, so a run is the same with and without it. What it cannot see counts as having been false.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from functools import partial

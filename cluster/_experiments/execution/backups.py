@@ -1,7 +1,5 @@
 """Takes a backup from a member, and turns one into the files of a new disk. Actions and commands both do it here."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random

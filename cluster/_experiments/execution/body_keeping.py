@@ -1,7 +1,5 @@
 """Keeps the bodies of a simulated run's messages while it goes on, if no replay could give them later."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -8,8 +8,6 @@ scenario that also has the same workloads and the same shared entries. Say that 
 and a wait of 30 s, and then differ. The boot, the cut and the wait are simulated once, and only the rest three times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from importlib import import_module

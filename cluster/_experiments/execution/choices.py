@@ -1,7 +1,5 @@
 """Makes a scenario's choices during its run, and records each as a fault, so that checks, reports and `why` know it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any

@@ -4,8 +4,6 @@ The client stands beside its host, as those of a workload do. It never turns to 
 that does not lead refuses it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Starts the hosts of one cluster and waits for them. Runs, federations, commands and benchmarks share these steps."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -99,7 +97,7 @@ async def wait_nodes_ready(client: Client, names: Sequence[str], within: float =
                         missing.pop(name_of(event["object"]), None)
                         if not missing:
                             return
-        except (StatusError, TimeoutError):
+        except StatusError, TimeoutError:
             await asyncio.sleep(0.02)
 
 

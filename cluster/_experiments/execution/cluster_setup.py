@@ -4,8 +4,6 @@ scenario's objects, and restores it after the run.
 The steps that need no scenario are in `cluster_hosts`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable, Iterable, Mapping

@@ -10,8 +10,6 @@ a fault has ended.
 In a federation each cluster has an evaluator of its own, and the hub's asks those that a condition names.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Collects the connections of a run from the data path, real or simulated, and says which were those of clients."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Asks the kubelets for the ends of their containers' logs, so that these outlast the cluster of a run."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping

@@ -4,8 +4,6 @@ All random numbers come from the run's seed. Each part has its own generator (`R
 number in one part changes nothing in the others.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ annotation of the Node. A run's own cluster has them in memory, because a furthe
 does, and recorded runs would no longer replay.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable

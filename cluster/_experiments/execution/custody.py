@@ -1,7 +1,5 @@
 """The interface through which the faults in a cluster that outlasts a run are kept apart from the faults of others."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol
 

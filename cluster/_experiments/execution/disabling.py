@@ -1,7 +1,5 @@
 """Switches off the mechanisms that a scenario names under `disabled`."""
 
-from __future__ import annotations
-
 from cluster._experiments.execution.context import RunContext
 from cluster._world.container_rules import EVERY_MACHINE, VolumeFault
 

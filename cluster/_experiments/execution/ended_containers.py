@@ -1,7 +1,5 @@
 """Remembers the containers and boots that faults have ended. The API shows them as ready until a kubelet reports."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ A step may leave its targets to chance or to a role, as `one of workers` and `le
 decide those otherwise, so the entry names what the step has struck.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

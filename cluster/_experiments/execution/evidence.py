@@ -5,8 +5,6 @@ clock or object. Rules count what they change, the journal shows what happened t
 before and after. All of that becomes `LinkCount`s, and `proof_of` alone judges them.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tells the world of each fault, since a cluster that stands by itself has no run's log. `why/standing.py` reads it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

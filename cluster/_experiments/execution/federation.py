@@ -1,7 +1,5 @@
 """Starts the members of a federation in the hub's world, and registers them with the hub."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Evaluates the conditions on what a hub has decided, and joins what a condition finds in several members."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,8 +1,6 @@
 """Collects the final state of the store after healing: the hash of each replica, the values of all keys, and the writes
 that an eventually consistent store lost."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Follows the object that a condition looks into, so that a state between two looks is not missed."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.errors import StatusError, UsageError
@@ -81,6 +79,6 @@ class FollowedObject:
                         if revision_of(event["object"]) >= newest:
                             break
                         passed += [event["object"]] if event["type"] != "BOOKMARK" else []
-            except (StatusError, TimeoutError):
+            except StatusError, TimeoutError:
                 self._has_gap = True
         return [*passed, *listed["items"]]

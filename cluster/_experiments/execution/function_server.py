@@ -4,8 +4,6 @@ A search asks a check or a generator in each of many short runs. So this process
 forks for each question. The server never executes the user's code, so each question begins with the same state.
 """
 
-from __future__ import annotations
-
 import atexit
 import fcntl
 import json

@@ -1,7 +1,5 @@
 """Installs a scenario's charts with the user's own helm, so that hooks, `lookup` and the folder crds work as usual."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import math

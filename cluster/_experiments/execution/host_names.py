@@ -1,7 +1,5 @@
 """Looks up the addresses at which pods reach a server outside of the cluster."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.address_plan import USERS_MACHINE

@@ -4,8 +4,6 @@ A simulator in this process hands over each note in the turn of its host. Any ot
 `catch_up` reads what is new in them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections import Counter

@@ -4,8 +4,6 @@ Scenarios, the fault commands, `strike`, the live page, the gym and the Python A
 means the same wherever it is given.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Container, Iterable, Mapping

@@ -1,7 +1,5 @@
 """Finds the kind that a condition or an action names, which may be a custom resource of the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds the secret values that a run must mask: those of its scenario, and those that its cluster has besides."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Reads the keys of each member of the store, and finds those in which the members differ."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping, Sequence
 from typing import Any

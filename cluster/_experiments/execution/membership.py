@@ -4,8 +4,6 @@ The order lets an interrupted change be repeated. To add a member: the cluster's
 configuration. To remove one: the store's configuration first. So the file always lists every member that has a vote.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from dataclasses import replace

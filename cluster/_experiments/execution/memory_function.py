@@ -1,7 +1,5 @@
 """Calls a check or a generator of the user in this process, because its file is in a folder in memory."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Names each fault to its world, whose record then knows what the fault holds (`cluster/_world/held_faults`)."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Awaitable, Callable, Mapping

@@ -1,7 +1,5 @@
 """Reads from single objects what conditions ask about them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 `Observer.wait_change` returns as soon as a watch reports a change. Only what no watch reports is polled.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

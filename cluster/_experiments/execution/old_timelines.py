@@ -3,8 +3,6 @@
 Nothing else may read these texts back: their wording is free to change, and here it is that of the earlier releases.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Asks the user's own checks about a finished run, and adds their answers to it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Gives a run's cluster the latencies and the time of a sync that its scenario states, before any host starts."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Keeps a run from waiting for a dead program again and again."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._experiments.checkers.crashes import Crash, crashes_in

@@ -3,8 +3,6 @@
 The request goes from the observer straight to each kubelet, so no network fault and no lost apiserver is in its way.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fnmatch
 import re

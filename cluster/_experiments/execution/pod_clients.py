@@ -5,8 +5,6 @@ links of the pod or of its machine meets its requests. It sends them while its f
 says about that, and also while its kubelet is down.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A controller draws the names of most pods, and draws others in the next run. So 
 it: web-5d9c-x7k2q becomes `one of pods:default/app=web on worker-1`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Starts a check or a generator of the user, wherever its file is."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Says which of the pods that a run has seen are neither Ready nor replaced."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any

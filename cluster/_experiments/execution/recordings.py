@@ -1,7 +1,5 @@
 """The records of volumes that a timeline has made, whose states are tried when the run has ended (`crash_states`)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,8 +1,6 @@
 """Tests a store under random faults: clients read and write a few registers while a nemesis crashes, pauses and
 partitions members; then the history is checked for linearizability. In the sim, the same seed gives the same run."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

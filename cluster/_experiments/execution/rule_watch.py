@@ -10,8 +10,6 @@ An invariant is asked after each change of a state. The first that is broken end
 On real processes the notes are read from the journals, so the hosts run on for some hundredths of a second.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager

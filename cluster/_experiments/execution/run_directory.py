@@ -21,8 +21,6 @@ If the run has secret values, only the owner may read the scenario, the msgpack 
 masked (`history.secret_values`).
 """
 
-from __future__ import annotations
-
 import json
 import mmap
 import platform
@@ -338,7 +336,7 @@ def _plain(value: Any) -> Any:
 def _read_json(path: Path) -> dict[str, Any]:
     try:
         data = json.loads(path.read_text())
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         raise UsageError("there is no run here", place=str(path), remedy="name a folder that `run` made") from None
     except (OSError, ValueError) as error:
         raise UsageError(f"cannot be read: {error}", place=str(path), remedy="repeat the run") from None

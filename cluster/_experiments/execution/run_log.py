@@ -1,8 +1,6 @@
 """The log of a run while it goes on: faults, events of the timeline, operations, and what observers saw. All times are
 seconds since the run began."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The tables of a run with their secret values masked, as `capstan export` writes them and own checks get them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._base.spreadsheet import Row

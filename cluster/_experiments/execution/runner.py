@@ -5,8 +5,6 @@ its faults are undone.
     run = simulate(scenario, seed)                      # in a new simulated world; the same seed gives the same run
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import math

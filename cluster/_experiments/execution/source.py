@@ -1,7 +1,5 @@
 """Tells versions of Capstan apart. A seed gives the same run only with the same source."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from functools import cache

@@ -1,7 +1,5 @@
 """The context of a cluster that stands by itself, without a scenario."""
 
-from __future__ import annotations
-
 import math
 
 from cluster._base.config import ClusterSpec

@@ -1,7 +1,5 @@
 """Says what the cuts in force mean for a member of the store, before the member has noticed them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._world.faults import Link

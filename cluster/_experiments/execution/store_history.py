@@ -1,7 +1,5 @@
 """Reads past changes of API objects from the store, which remembers them for longer than an apiserver does."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING, Any
 

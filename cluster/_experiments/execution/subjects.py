@@ -1,8 +1,6 @@
 """Says whether a condition names anything that the run has seen. One that does not is most likely misspelt, and would
 otherwise hold or fail for no reason: no pod with a wrong label is ever terminating."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tells each wait of the changes that concern it, so that the cost of a change does not grow with their number."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

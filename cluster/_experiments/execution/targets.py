@@ -4,8 +4,6 @@ leaves out what follows `except`, and picks as many as the target says.
 A target that means no host or machine now is a UsageError, which lists those that there are.
 """
 
-from __future__ import annotations
-
 import difflib
 import math
 from collections import Counter

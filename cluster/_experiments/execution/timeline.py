@@ -4,8 +4,6 @@ What an action does is in `cluster._experiments.execution.nemesis`. `undo_all` u
 force.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence

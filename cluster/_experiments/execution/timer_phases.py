@@ -14,8 +14,6 @@ one such part for each period that divides no longer one. For periods of 10 s, 5
 0 to 10 s and a draw from 0 to 3 s.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Iterable, Iterator, Mapping

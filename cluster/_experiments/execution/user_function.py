@@ -15,8 +15,6 @@ with the descriptor of a file that has the rows as JSON. So no table is made unl
 This file imports nothing of Capstan, so that it starts quickly.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import importlib.util

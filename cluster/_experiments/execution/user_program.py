@@ -3,8 +3,6 @@
 All waits here are in real time and without an event loop, so they are the same in both worlds.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import selectors

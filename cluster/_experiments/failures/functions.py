@@ -1,7 +1,5 @@
 """The functions of a cluster, each as a task that returns when it has succeeded, however long that takes."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """What can be lost, and which instances are: those whose loss hurts most."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import combinations_with_replacement

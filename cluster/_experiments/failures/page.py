@@ -1,7 +1,5 @@
 """The table as one HTML page, in the style of reports."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from markupsafe import Markup

@@ -1,7 +1,5 @@
 """The rows and cells of the table, and their words. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """Measures one row: a simulated cluster with Kubernetes' timing suffers its losses while all functions are tried."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

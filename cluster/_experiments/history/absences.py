@@ -1,7 +1,5 @@
 """Reads from a run's journal when the hosts that a fault has ended or stopped did not run."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence

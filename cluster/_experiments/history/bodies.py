@@ -4,8 +4,6 @@ A journal has no bodies, and most simulated runs need none, because a replay sen
 executes the user's code, which may be a stranger's or have changed since. So a run with such code keeps its bodies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any
 

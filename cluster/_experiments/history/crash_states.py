@@ -1,7 +1,5 @@
 """What came of the states of a recorded volume. A run keeps one `Sweep` for each record, among its `finals`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal

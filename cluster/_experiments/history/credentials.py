@@ -1,7 +1,5 @@
 """Recognises the passwords and tokens that stand outside of any Secret, by the names under which they stand."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

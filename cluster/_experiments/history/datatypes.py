@@ -1,7 +1,5 @@
 """Tells from a history that stands alone which data type each operation is on, since `add` and `read` serve several."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 The one library for it reads 5,000 operations a second, too slow for histories of a million.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from fractions import Fraction
@@ -97,7 +95,7 @@ class Reader:
                     return None
                 elif token:
                     items.append(token[1:-1] if token[0] == '"' else self._new_word(token, 0))
-        except (UsageError, ValueError):
+        except UsageError, ValueError:
             return None
         return items[0] if not stack and len(items) == 1 and type(items[0]) is dict else None
 
@@ -238,7 +236,7 @@ def _word(token: str) -> Any:
             pass
         try:
             return float(Fraction(token)) if "/" in token else float(token.rstrip("M"))
-        except (ValueError, ArithmeticError):
+        except ValueError, ArithmeticError:
             return Symbol(token)
     return Symbol(token)
 

@@ -3,8 +3,6 @@ JSON with a few replacements in a whole block, which is ten times as fast as rea
 valid JSON that way, and goes to the reader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

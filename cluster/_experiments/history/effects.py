@@ -1,7 +1,5 @@
 """What a fault did to its targets, and from when to when. Checks and reports read these values, never its name."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import asdict, dataclass
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """What a run records of one fault: its entry, its times and its evidence."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -3,8 +3,6 @@
 The effects follow from what the run has recorded of a fault, so the folders of earlier releases have them too.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 `jsonl` and `msgpack` are Capstan's own, `edn`, `json` and `log` are Jepsen's.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterable, Iterator

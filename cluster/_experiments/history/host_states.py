@@ -1,7 +1,5 @@
 """The states that the user's hosts have shown in a run, and what its rules have said about them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from operator import attrgetter, itemgetter

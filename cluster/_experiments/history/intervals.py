@@ -1,7 +1,5 @@
 """What becomes of the requests of a `computed` workload, as shares over intervals of time."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._experiments.history.record import FailureKind

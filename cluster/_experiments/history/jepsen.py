@@ -3,8 +3,6 @@
 Source: jepsen.history.Op. Events of the nemesis are skipped.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

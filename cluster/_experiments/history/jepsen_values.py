@@ -3,8 +3,6 @@
 A value that has no such form is passed on as it is, and `record.OperationBuilder` refuses it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Takes one cluster out of the run of a federation, so that what reads the run of a single cluster can read it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container
 from dataclasses import replace
 from functools import cache, partial

@@ -4,8 +4,6 @@ A file has the four bytes "CAPH", a byte with the version, then frames: a length
 as a msgpack map of its fields.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Iterable, Iterator
 from typing import IO

@@ -1,7 +1,5 @@
 """Finds out how a request failed in the folder of an earlier release, which recorded that only in words."""
 
-from __future__ import annotations
-
 import re
 
 from cluster._experiments.history.record import NEVER, Failure, Operation

@@ -1,7 +1,5 @@
 """What the user's own hosts have left in a run's journal: their decisions, logs and ended tasks."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Jepsen's histories are events; `pair_events` makes operations of them, each call with its answer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from operator import attrgetter

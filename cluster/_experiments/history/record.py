@@ -1,7 +1,5 @@
 """Operations of clients, a recorder that collects them while they run, and their file format (JSON lines)."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -524,7 +522,7 @@ class OperationBuilder:
         share = self._shared.setdefault
         try:
             o.kind, o.outcome = _KINDS[o.kind], _OUTCOMES[o.outcome]
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             raise _invalid_word(o, called_at) from None
         texts = type(o.client) is type(o.key) is type(o.mode) is type(o.site) is type(o.error) is str
         if not texts or type(o.process) is not int:
@@ -569,7 +567,7 @@ class OperationBuilder:
                         value = freeze(value)
                 step = (_STEPS[name], share(key, key), value)
                 steps.append(share(step, step))
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             raise _no_steps(given, place) from None
         return tuple(steps)
 

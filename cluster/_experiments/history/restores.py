@@ -8,8 +8,6 @@ Say that a backup is taken at revision 100, a pod is created at 120, and the bac
 first history up to 100, and all of the second. The pod is lost. A write that gets the revision 120 after that is not.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

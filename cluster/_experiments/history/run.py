@@ -4,8 +4,6 @@ All times are seconds on one true clock since the start of the first host: 0.0 t
 read and written by `cluster._experiments.execution.run_directory`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -7,8 +7,6 @@ by form    the password in an address, a bearer token, a JSON Web Token and a pr
 A text that is itself a document, such as the annotation last-applied-configuration, is read as data.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """Masks known values in free text, in each form in which a program may have written them."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable, Iterable, Iterator

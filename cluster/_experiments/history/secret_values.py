@@ -11,8 +11,6 @@ Whatever is learnt here is also noted for the command's terminal (`cluster._base
 with `mode_for`, because a replay needs its values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass, replace

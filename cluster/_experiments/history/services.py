@@ -1,7 +1,5 @@
 """The history of the ready endpoints of each Service."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

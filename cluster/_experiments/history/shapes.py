@@ -1,7 +1,5 @@
 """Says which values and results each kind of operation may have, so that no check meets one of another type."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from operator import call
 from typing import Any, NamedTuple

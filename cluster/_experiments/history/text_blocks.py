@@ -1,7 +1,5 @@
 """Lines and JSON values of a text that comes in blocks: a history's file is never in memory as a whole."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator

@@ -4,8 +4,6 @@ or those of the workloads that call these hosts.
 Nothing is known of the program's timeouts, so the lengths of faults are spread over two orders of magnitude.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from random import Random
 from typing import Any

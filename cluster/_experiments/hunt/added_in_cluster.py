@@ -4,8 +4,6 @@ A plan has one theme, and takes its faults, settings and checks from the catalog
 themes are drawn only if `themes` names them. A theme's name that both catalogues have means that of the added hosts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """The objects that a cluster or a federation gets if the scenario brings none. A seed draws their policies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from random import Random
 from typing import Any

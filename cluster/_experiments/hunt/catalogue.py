@@ -3,8 +3,6 @@
 All of it is written as in a scenario file, as plain data. Times are numbers of seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass, field

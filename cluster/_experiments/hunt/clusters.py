@@ -1,7 +1,5 @@
 """The themes of a whole cluster, with the user's objects or with an application that has every kind of workload."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from random import Random

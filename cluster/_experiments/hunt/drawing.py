@@ -1,7 +1,5 @@
 """Draws a plan from a seed: a theme, the settings, a subset of the theme's faults with their rates, and the moves."""
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

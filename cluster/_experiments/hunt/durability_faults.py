@@ -1,7 +1,5 @@
 """The faults that ask whether a replica had stored what it said: power cuts at chosen moments, and failing syncs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._experiments.hunt.catalogue import Entry, Fault, Stage

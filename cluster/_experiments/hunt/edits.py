@@ -1,7 +1,5 @@
 """Finds the workloads among a scenario's objects, and has the moves that scale them, roll them out and delete pods."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds the pods that a hunt on real containers may break, and what their system promises to survive."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.errors import StatusError, UsageError

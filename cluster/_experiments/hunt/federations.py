@@ -1,7 +1,5 @@
 """The themes of a federation, with the user's objects and policies or with drawn ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """The values that a seed draws for one run. They are plain data, from which `realizing` makes a scenario."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

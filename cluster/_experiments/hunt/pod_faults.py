@@ -4,8 +4,6 @@ The entries of a move follow each other as in a `sequence`. Only the faults in O
 another move, because they take no pod down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 

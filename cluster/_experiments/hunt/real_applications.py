@@ -7,8 +7,6 @@ A fault that came earlier would have more pods down than the fault model allows.
 one fault does not move the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from itertools import count

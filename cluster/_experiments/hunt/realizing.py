@@ -1,7 +1,5 @@
 """Turns a plan into an ordinary scenario with a fixed timeline."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -4,8 +4,6 @@ A seed names the same plan in every command and every hunt. So a hunt cannot giv
 earliest seed of each theme first, and then the others in their order.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass

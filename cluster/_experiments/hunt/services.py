@@ -1,7 +1,5 @@
 """Chooses the user's Services that clients ask in a hunt, and says why the others are not asked."""
 
-from __future__ import annotations
-
 from cluster._experiments.hunt import edits
 from cluster._experiments.hunt.catalogue import Entry, Stage
 from cluster._experiments.hunt.edits import Object, field, objects

@@ -4,8 +4,6 @@ The settings make rare paths frequent: small segments, snapshots and messages, s
 much as the store allows. What another engine or a lab's Raft does not have is left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any

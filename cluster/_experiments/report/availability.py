@@ -6,8 +6,6 @@ stale. The staleness is the time since the first such W2 returned. Whether a his
 checkers.
 """
 
-from __future__ import annotations
-
 import bisect
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence

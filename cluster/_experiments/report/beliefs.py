@@ -4,8 +4,6 @@ The report and the live page both use it. A pod runs while one of its containers
 kubelets' journal says so and not the API, whose last word on a machine without power is Running.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field

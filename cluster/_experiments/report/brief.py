@@ -1,7 +1,5 @@
 """Words a verdict that holds in at most eight lines and 80 words. `summary.py` has the details."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A page cannot ask later, so it gets an answer for each state of each pod, node, 
 failed operation. A big run has too many. Its page gets the reactions to losses first, and says how many it leaves out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import pairwise

@@ -6,8 +6,6 @@ Faults, awaited conditions and other events of the timeline become activities. T
 state after the run; a probe is met if the check had the expected outcome.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any

@@ -3,8 +3,6 @@
 A plain string has no code. Whatever is joined to a `Sentence` makes a plain string of it again.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 

@@ -6,8 +6,6 @@ columns after taking differences. A column has first the lowest byte of every nu
 number, and so on.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import sys

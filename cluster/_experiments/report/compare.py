@@ -1,8 +1,6 @@
 """The comparison of two runs as one page: verdicts, differences, checks, latency, availability, failover and
 messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Says what the controls have shown, in one sentence for each."""
 
-from __future__ import annotations
-
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.controlled import ControlRun
 

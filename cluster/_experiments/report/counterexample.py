@@ -1,8 +1,6 @@
 """Diagrams and tables for a violation, made from the evidence of its check. Evidence that is not in the run is
 ignored."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

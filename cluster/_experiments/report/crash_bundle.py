@@ -1,7 +1,5 @@
 """The page and the text of a bundle, which a maintainer of the program can read without knowing Capstan."""
 
-from __future__ import annotations
-
 import shlex
 import textwrap
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ A long simulated run has more messages than fit into memory or into a page. Its 
 only the parts closest to its violations and faults are kept.
 """
 
-from __future__ import annotations
-
 import heapq
 import marshal
 import math

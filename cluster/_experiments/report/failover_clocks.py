@@ -6,8 +6,6 @@ are the observer's. The explainer says which fault has marked a node, and which 
 failover. Only where no reasons are recorded, as in an old run or under Kubernetes' own manager, does their order count.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace

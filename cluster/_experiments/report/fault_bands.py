@@ -1,7 +1,5 @@
 """The faults of a run as bands over diagrams and plots: when each was in force, and whether it took effect."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

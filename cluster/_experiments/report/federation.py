@@ -1,7 +1,5 @@
 """The run of a federation over time: what the hub believed about each member, and what ran there."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The layout of a cycle of transactions: circles on a ring, and arrows that say why one must come before the next."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

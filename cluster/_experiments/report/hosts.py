@@ -1,8 +1,6 @@
 """Hosts over time, from the journal: when each was up, down or paused, and the roles, terms and logs of store
 members."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

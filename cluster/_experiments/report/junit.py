@@ -1,8 +1,6 @@
 """A verdict as JUnit XML for build servers such as Jenkins and GitLab: a test case for each check, and one for the
 run."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from xml.etree import ElementTree

@@ -2,8 +2,6 @@
 objects, and intervals that overlap.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

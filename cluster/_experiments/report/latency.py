@@ -4,8 +4,6 @@ A request counts in the interval in which it was due, and so does its latency. O
 computed ones only if a cost or a delay gave them one. The rates count all.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """What the map needs of pods, nodes and timers. The report and the live page both take it from here."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Says what the clients saw while the faults lasted. An average over all clients and the calm time hides an outage."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

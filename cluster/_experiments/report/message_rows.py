@@ -1,7 +1,5 @@
 """The messages of a run with one row for each sending, as the table `messages` and the user's own checks get them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby
 from operator import attrgetter

@@ -5,8 +5,6 @@ a fault rule dropped the message when it was sent, or by the receiver's side, if
 does not contain the sender's boot, so it is assigned to the newest message with its id.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

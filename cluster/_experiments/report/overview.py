@@ -3,8 +3,6 @@
 The strip has room for a few rows. Those that suffered most get one each, and the others share the last one.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ Texts and tables are HTML. The browser draws the diagrams from data in the page 
 contains all operations of the run, and all its messages unless they are too many (`_excerpt`).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, astuple, replace

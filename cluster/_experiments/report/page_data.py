@@ -3,8 +3,6 @@
 Times are microseconds in tables and seconds in the header. Tables contain indexes into lists of texts in the header.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -356,7 +354,7 @@ def text_of(value: Any) -> str:
     else:
         try:
             text = json.dumps(value, ensure_ascii=False, default=_plain)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             text = repr(value)
     return text if len(text) <= MAX_TEXT_LENGTH else text[: MAX_TEXT_LENGTH - 3] + "..."
 

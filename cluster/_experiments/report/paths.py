@@ -1,8 +1,6 @@
 """The ways of connections that faults hit, from the data path's journal events "path"
 (nodes/_network/datapath/trace.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 The tables' names and columns are public. A column may be added, and none may be renamed or removed.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable, Iterator, Mapping

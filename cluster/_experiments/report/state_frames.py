@@ -1,7 +1,5 @@
 """The views of the hosts' states over the time of a run, as a report's page holds them."""
 
-from __future__ import annotations
-
 import math
 from itertools import groupby
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """A shown value as short texts and a colour, by rules that know no algorithm."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Iterator

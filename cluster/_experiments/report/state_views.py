@@ -10,8 +10,6 @@ A replaced cell may have been `committed` on its host. A row `hasCommitted` if t
 All rows of a table have the same indexes or keys, of `columns` in all, so that they can be compared.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The rows are those of `overview`, and the faults those of `fault_bands`. assets/
 canvas that can be zoomed. Here they become boxes whose places are percentages, so that they fit any width.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Says where a stress was smaller or shorter than its name, which has only what the scenario asks for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._experiments.checkers.fault_windows import fault_end, hitting

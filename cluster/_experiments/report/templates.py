@@ -3,8 +3,6 @@
 All values are escaped, except the package's own scripts and styles.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Counts of messages and bytes by kind and by link, and of messages for each operation of a client."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Converts verdicts to the data of verdict.json and back."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
@@ -234,7 +232,7 @@ def _read_risk(data: Any, place: str) -> Risk:
 def _rows(fields: Mapping[str, Any], name: str, read: Callable[[Any], Any], place: str) -> tuple[Any, ...]:
     try:
         return tuple(map(read, fields.get(name) or ()))
-    except (AttributeError, KeyError, TypeError):
+    except AttributeError, KeyError, TypeError:
         raise UsageError(f"{name} is not a list of objects with the right fields", place=f"{place}: {name}") from None
 
 

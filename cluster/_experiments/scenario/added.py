@@ -1,7 +1,5 @@
 """Validates `cluster.add`, and refuses what a cluster of such hosts alone does not have."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from cluster._base.added_hosts import HOSTS, AddedHosts, check_placement

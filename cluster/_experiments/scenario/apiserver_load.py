@@ -1,7 +1,5 @@
 """Checks `cluster.apiserver`, which states the apiservers' capacity and what pods ask of them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Adds an application to a scenario: its manifests, its being ready as the steady state, and clients for its URL."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Reads a scenario's `choices` (cluster/_world/choices.py)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

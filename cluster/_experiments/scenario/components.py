@@ -1,7 +1,5 @@
 """Gives a scenario the cluster that `--store`, `--replace`, `--lab` and `--pod-network` ask for."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path

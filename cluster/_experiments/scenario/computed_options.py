@@ -1,7 +1,5 @@
 """Says what cannot go with the options `computed` and `history` of a workload, each time with the remedy."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 
 from cluster._experiments.scenario.model import CheckSpec, Workload

@@ -13,8 +13,6 @@ The labels of `pods` may be followed by `where` and a query, which `pod_query` r
 `cluster._experiments.execution` evaluates conditions.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Mapping, Sequence

@@ -6,8 +6,6 @@ word, the condition's `value` (`has taint KEY`); "output" a line and the command
 exist, no member answers): an unknown condition holds neither as it stands nor negated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal

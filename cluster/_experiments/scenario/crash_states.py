@@ -1,7 +1,5 @@
 """The rules for a `crashPoint` that records a volume, or that replays the state of a bundle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

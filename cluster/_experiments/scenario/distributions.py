@@ -5,8 +5,6 @@
 A list of mappings, each with its `share`, is a mixture.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Reads the members of a scenario's federation, and says what a federation cannot have."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds the mistakes that would leave a federation's check unknown, so that they are reported before the run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The types that a field of a scenario file can have."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 FieldType = Literal[

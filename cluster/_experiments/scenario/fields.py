@@ -3,8 +3,6 @@
 `sections` and `actions` have the tables of fields.
 """
 
-from __future__ import annotations
-
 import errno
 import re
 from collections.abc import Callable, Mapping

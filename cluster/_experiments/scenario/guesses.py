@@ -1,7 +1,5 @@
 """Finds, in a scenario's manifests alone, the containers about which the simulator will have to guess."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from fnmatch import fnmatchcase

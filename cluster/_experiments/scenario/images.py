@@ -1,7 +1,5 @@
 """Finds the images that a scenario's manifests and actions name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import Any

@@ -1,7 +1,5 @@
 """Says which parts of a scenario need to observe the store's members from inside, and which clusters allow that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step, Workload

@@ -1,7 +1,5 @@
 """Recognises the files of Krkn, which Capstan does not run, and names the actions that do the same."""
 
-from __future__ import annotations
-
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.yaml_source import YamlPart
 

@@ -1,7 +1,5 @@
 """Limits on what a whole scenario asks for, where each field is within its own limit but their product is not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._base.units import format_duration

@@ -6,8 +6,6 @@ experiment without a counterpart is a problem with its place. A variable that Li
 The scenario is checked as one of Chaos Mesh is.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -136,7 +134,7 @@ class _Experiment:
         where = self.variables.get(name, self.part)
         try:
             found = json.loads(self.text(name) or json.dumps(kind()))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             found = None
         values = found.values() if isinstance(found, dict) else found
         if not isinstance(found, kind) or not all(isinstance(value, str) for value in values):

@@ -1,7 +1,5 @@
 """The mechanisms that a scenario can test and switch off. A component asks for one with `Host.is_disabled`."""
 
-from __future__ import annotations
-
 OF_STORE = {
     "syncs": "Disks ignore syncs.",
     "read-quorum": "A member of the store that has no leader answers reads from its own state.",

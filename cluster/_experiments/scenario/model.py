@@ -3,8 +3,6 @@
 Times are seconds, shares are numbers from 0 to 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -1,8 +1,6 @@
 """Reads the section `nemesis`. The names of themes and faults are checked by `cluster._experiments.hunt`, which has
 them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

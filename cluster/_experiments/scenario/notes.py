@@ -1,7 +1,5 @@
 """What is valid in a scenario but may not do what its author expects. `scenario check` prints it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 

@@ -4,8 +4,6 @@ object KIND/NAME has [no] condition TYPE[=STATUS]
 object KIND/NAME has [no] JSONPATH [OPERATOR VALUE]
 """
 
-from __future__ import annotations
-
 import json
 import operator
 import re

@@ -1,7 +1,5 @@
 """Says what a workload with the field `client` needs of its scenario and of this machine."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from importlib.util import find_spec
 from typing import Any

@@ -1,7 +1,5 @@
 """Lists the checks and generators of the user that a scenario names, and says what they need of it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Says what cannot go with `latency`, `links` and `syncTime`, the times that a cluster takes without any fault."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Target

@@ -1,7 +1,5 @@
 """What a reader of one file carries along: its folder, its problems, and what is looked at again once all is read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 It works on YAML nodes, so every other value stays as it was written.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

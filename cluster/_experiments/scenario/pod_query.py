@@ -5,8 +5,6 @@
 A quoted text stands in double or in single quotes. Inside double quotes, a backslash before a double quote keeps it.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 

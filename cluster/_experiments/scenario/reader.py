@@ -4,8 +4,6 @@ Every problem has a place (file and line), the path of the field, and what would
 line, the first problem and the number of the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path, PurePath

@@ -1,7 +1,5 @@
 """Lists the clients that come with Capstan, with their libraries and the variables that they read."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

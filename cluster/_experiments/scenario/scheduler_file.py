@@ -1,7 +1,5 @@
 """Reads a KubeSchedulerConfiguration from YAML, for scenarios and for `up` alike. Each problem names its line."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._base.errors import UsageError

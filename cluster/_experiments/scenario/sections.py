@@ -3,8 +3,6 @@
 The reader, the JSON schema and the reference page use these tables; `actions` has the table of what a timeline may do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 

@@ -4,8 +4,6 @@ have something to look at, entries that come before the end.
 Only what follows from the file itself is judged here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 

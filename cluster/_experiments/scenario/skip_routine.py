@@ -1,7 +1,5 @@
 """Says what cannot go with `cluster.skipRoutine`, because it needs the work that the setting leaves out."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from cluster._base.timers import ELECTION, HEARTBEAT, TIMERS, excess

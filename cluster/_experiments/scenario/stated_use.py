@@ -3,8 +3,6 @@
 A value that is known only at a container's start is left to its kubelet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from difflib import get_close_matches
 from typing import Any

@@ -12,8 +12,6 @@ A text is one `Target`: its amount is of all the names after it. A YAML list is 
 `cluster._experiments.execution` resolves roles when the fault begins.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Iterable, Mapping

@@ -3,8 +3,6 @@
 A refusal carries its advice as a change of the entry. The sentence is made from that change, so a test can follow it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

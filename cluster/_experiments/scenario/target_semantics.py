@@ -4,8 +4,6 @@ Only what the shape and the timeline alone decide is an error here; leaders are 
 Each function gives pairs of what is wrong and what would be right.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

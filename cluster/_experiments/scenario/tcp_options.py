@@ -1,7 +1,5 @@
 """Reads and validates the options of the workload `tcp`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Lets each seed draw the time of an entry from a range, as in `at: 1s..2s`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random

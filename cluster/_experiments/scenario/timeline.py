@@ -8,8 +8,6 @@
 - parallel: [...]               entries of its own
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reads `timerPhases`, whose default depends on whether the file names one run or any."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import PurePath
 

@@ -1,7 +1,5 @@
 """Says whether a scenario's cluster can have its timers, and which of them a running cluster lacks."""
 
-from __future__ import annotations
-
 from cluster._base import timer_support, timers
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError

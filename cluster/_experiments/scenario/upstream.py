@@ -1,7 +1,5 @@
 """Finds which of Kubernetes' own programs the cluster of a scenario has, and what they cannot be asked for."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any

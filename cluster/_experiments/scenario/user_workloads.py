@@ -1,7 +1,5 @@
 """The objects of a user's application that keep pods running, as `survive` and hunts see them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

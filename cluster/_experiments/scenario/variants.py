@@ -1,7 +1,5 @@
 """Reads the broken variants that a scenario names under `controls`, and makes the scenario of each."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from copy import deepcopy

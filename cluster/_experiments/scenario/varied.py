@@ -1,7 +1,5 @@
 """The fields that a sweep varies, and the scenario for each combination of their values."""
 
-from __future__ import annotations
-
 import difflib
 import numbers
 import re

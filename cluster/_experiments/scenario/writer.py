@@ -3,8 +3,6 @@
 Defaults are left out, except `duration`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, replace
 from typing import Any

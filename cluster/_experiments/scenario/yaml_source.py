@@ -4,8 +4,6 @@ Values are read from the text of a scalar, never from what YAML takes it for (`y
 field says otherwise); `YamlPart.data` is for what is data, such as API objects.
 """
 
-from __future__ import annotations
-
 import difflib
 import json
 from collections.abc import Iterable

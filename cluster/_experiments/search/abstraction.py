@@ -8,8 +8,6 @@ A cell is one column, two columns side by side, or all of them. Few cells of one
 is worth much. Those of all columns are many, and lead to situations that need several things at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import chain, islice

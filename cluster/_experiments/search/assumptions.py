@@ -1,7 +1,5 @@
 """Reads from a scenario's `nemesis` what the algorithm claims to survive, and so what the search may do."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """What the search sends to a run, and what comes back. Times count from the start of the timeline."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ This follows Go-Explore (Ecoffet and others, 2021): first return to a state that
 A run is repeatable, so a way to a state is only a seed and the choices before it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 

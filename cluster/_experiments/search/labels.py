@@ -3,8 +3,6 @@
 The messages `voted {term: 3, ok: True}` and `voted {term: 7, ok: True}` have one label, and a refusal has another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

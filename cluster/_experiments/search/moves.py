@@ -1,7 +1,5 @@
 """The moves of the search, and how a tactic becomes a choice at a moment."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from random import Random

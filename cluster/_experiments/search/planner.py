@@ -7,8 +7,6 @@ It finds the mistakes that need one exact moment, or the same move several times
 any moment, but mostly at unusual ones. It keeps the hosts recovering, and so tries many combinations in little time.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

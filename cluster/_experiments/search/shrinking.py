@@ -9,8 +9,6 @@ choices away while the rest still fails. And it searches anew for a run with few
 - It goes on with the hunt's own search, but allows few choices.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Follows one attempt from moment to moment: strikes by its tactics, and notes the labels and cells that it reaches."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from random import Random

@@ -1,7 +1,5 @@
 """Finds the kinds of messages and the rules of decisions that stand in the user's files, and that no run has had."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path
@@ -27,7 +25,7 @@ def unreached(files: Iterable[str], labels: Collection[Label]) -> list[str]:
 def _named_in(file: Path) -> Iterator[tuple[str, str, int]]:
     try:
         tree = ast.parse(file.read_bytes())
-    except (OSError, SyntaxError, ValueError):  # it has changed during the hunt
+    except OSError, SyntaxError, ValueError:  # it has changed during the hunt
         return
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr in _ARGUMENTS:

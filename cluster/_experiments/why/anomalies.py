@@ -3,8 +3,6 @@
 The checks `staleness` and `lost-writes` decide which these are. They are asked when a question first needs them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import NamedTuple

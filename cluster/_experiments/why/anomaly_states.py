@@ -4,8 +4,6 @@ No record says which replica has answered a request. A client asks the member on
 looked at first.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """An answer as values. The terminal, JSON, Mermaid and the pages only render it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple

@@ -4,8 +4,6 @@ It does if the supervisor has measured starvation or a standstill at that time, 
 chains may fail to reach a fault that did act, so one that was merely near the silent hosts leaves the question open.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

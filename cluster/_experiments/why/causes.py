@@ -1,7 +1,5 @@
 """Follows writes, decisions and their triggers one step back."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The links of a chain of causes, the state that they lead to, and the graph that they form."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The recorded changes of objects, by subject, uid and owner."""
 
-from __future__ import annotations
-
 import math
 import sys
 from bisect import bisect_right

@@ -1,7 +1,5 @@
 """The times at which the answer about a subject may change, for a page that has to ask in advance. Pure."""
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Collection, Iterator

@@ -1,7 +1,5 @@
 """Turns a state into an answer: its steps with causes before effects, the roots of its parts, and its headline."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from operator import attrgetter

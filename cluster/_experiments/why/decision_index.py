@@ -1,7 +1,5 @@
 """The recorded decisions: which one has made a write, which one a trigger means, and how long a wait held."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Keeps an answer from claiming more than a record with gaps can show, such as one that a full disk has left."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """What the explainer knows of a run or of a running cluster."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

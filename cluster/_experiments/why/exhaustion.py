@@ -1,7 +1,5 @@
 """The words with which a headline names a resource that has run out, and what that did to a pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._experiments.why.answer import Step

@@ -1,7 +1,5 @@
 """Answers questions about one run, or about a cluster up to one moment."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Chooses the answers that say why a condition does not hold, for a run's explanation and for `Cluster.wait`. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Any

@@ -1,7 +1,5 @@
 """An answer as text for a terminal, as data for JSON, and as a sequence diagram in Mermaid."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The states of roles, hosts and machines."""
 
-from __future__ import annotations
-
 import math
 
 from cluster._experiments.why.answer import Step

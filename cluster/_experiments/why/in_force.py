@@ -1,7 +1,5 @@
 """Finds the faults in force that touch an object, and those that have taken over from a fault that has ended."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._experiments.why.change_index import kind_of, name_of

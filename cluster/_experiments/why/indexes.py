@@ -1,7 +1,5 @@
 """All indexes of one body of evidence. They are built once, so that a question reads only what concerns it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import cached_property
 

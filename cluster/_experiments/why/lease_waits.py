@@ -1,7 +1,5 @@
 """Says for how long the standbys of a component still have to leave the Lease to its last holder."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._experiments.why.answer import Step

@@ -4,8 +4,6 @@ A controller only counts, and does not know which pod it replaces. So the writes
 the order of their revisions, and a new pod fills the oldest vacancy.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterable

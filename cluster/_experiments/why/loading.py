@@ -1,7 +1,5 @@
 """Turns what a run or a cluster has recorded into `Evidence`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from operator import itemgetter

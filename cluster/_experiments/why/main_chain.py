@@ -1,7 +1,5 @@
 """Chooses the one answer that tells most about a run. Pure."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from itertools import islice

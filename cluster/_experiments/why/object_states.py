@@ -6,8 +6,6 @@ A component that is dead or cut off notes no wait. So where an object needs its 
 controller manager for its next step, the record of that host is consulted too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile

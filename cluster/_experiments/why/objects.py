@@ -1,7 +1,5 @@
 """The API objects of a cluster as they were at one moment, from a run's events or from the store's own history."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ silent host has noted itself. Of these, the fewest are named that account for th
 dropped the messages to a dead host is no cause.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Why an operation of a run has failed, has no known outcome, or was answered wrongly."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cluster._experiments.history.record import Operation

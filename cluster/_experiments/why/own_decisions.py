@@ -1,7 +1,5 @@
 """The decisions of the user's own hosts, by host and subject. A question about one is written HOST/SUBJECT."""
 
-from __future__ import annotations
-
 import difflib
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable

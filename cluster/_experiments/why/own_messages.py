@@ -1,7 +1,5 @@
 """The messages that the user's own hosts have sent and got, so that one can ask which came last before a moment."""
 
-from __future__ import annotations
-
 import math
 from array import array
 from bisect import bisect_left, bisect_right

@@ -10,8 +10,6 @@ journal shows that it had decided `lead` earlier, and that a partition had dropp
 the partition, the decision, a dropped message, the sending of the reply and the client's decision.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace

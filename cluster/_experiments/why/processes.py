@@ -1,7 +1,5 @@
 """The hosts of a cluster, and the times in which each did not run."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator

@@ -9,8 +9,6 @@ is not in the store, and its kubelet, which waits for revision 301, keeps it run
 gets the revision 101. Every watch skips that too, so the Deployment gets no pods.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

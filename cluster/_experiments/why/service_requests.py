@@ -1,7 +1,5 @@
 """Why a client's request to a Service has failed: the Service's own state, a proxy's old rules, or a cut in the way."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from cluster._experiments.history.record import Operation

@@ -1,7 +1,5 @@
 """Reads from the recorded decisions which pods a stress has ended, and what the control plane has run out of."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import Literal, NamedTuple

@@ -4,8 +4,6 @@ A replay draws other names for its pods, and its clients make other operations. 
 its subject again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import astuple
 from typing import Any, NamedTuple

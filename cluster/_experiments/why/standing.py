@@ -1,7 +1,5 @@
 """The evidence of a cluster that stands by itself, whose faults are notes of its world (`World.note_fault`)."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

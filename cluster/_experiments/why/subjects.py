@@ -1,7 +1,5 @@
 """Finds the subject that a user means, as in `po/web-0`, `deploy/shop/web`, `web-0` or `leader:store`."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Lists the questions that are worth asking about a cluster or a run. Pure."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections import Counter

@@ -1,7 +1,5 @@
 """The words for what is no component's decision: faults, users' writes, lost messages and ended processes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._experiments.history.effects import NOT_RUNNING, ON_LINKS, Effect, EffectKind

@@ -1,7 +1,5 @@
 """The objects of the controller for Ingresses and Gateways (nodes/_addons/ingress)."""
 
-from __future__ import annotations
-
 from cluster._base.config import ClusterSpec
 from cluster._kubernetes.addons.workload import Object, deployment, local_rights, rights, rules, service
 from cluster._kubernetes.api.networking.gateway import GROUP, definitions

@@ -1,7 +1,5 @@
 """Creates the objects of an add-on."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 

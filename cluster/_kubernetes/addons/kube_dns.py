@@ -1,7 +1,5 @@
 """The objects of cluster DNS (nodes/_addons/dns)."""
 
-from __future__ import annotations
-
 from cluster._base.addresses import DNS_PORT
 from cluster._base.config import ClusterSpec
 from cluster._kubernetes.addons.workload import Object, deployment, rights, rules, service

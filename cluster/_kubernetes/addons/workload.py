@@ -1,7 +1,5 @@
 """The objects that every add-on has in kube-system: its rights, its Service and its Deployment."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Why a Service or an Ingress gets no address, and what to do; "" if there is nothing to say."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

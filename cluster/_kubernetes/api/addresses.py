@@ -1,8 +1,6 @@
 """Checks the formats of host names and addresses that several groups share. Each function returns what is wrong, or
 None."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from functools import lru_cache

@@ -4,8 +4,6 @@ Objects are stored in the version of their kind and converted when they are read
 resources are converted by `apiserver/apiextensions/converter.py`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
@@ -65,7 +63,7 @@ class _BuiltInVersions:
                 else convert_to(convert_from(self._kind, obj, obj["apiVersion"]), api_version)
                 for obj in objects
             ]
-        except (TypeError, ValueError, AttributeError, KeyError):  # mutating admission comes before validation
+        except TypeError, ValueError, AttributeError, KeyError:  # mutating admission comes before validation
             raise StatusError(
                 "BadRequest", f"the {self._kind} is malformed, and cannot be shown as {api_version}"
             ) from None

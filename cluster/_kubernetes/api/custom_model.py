@@ -1,7 +1,5 @@
 """The schema of one version of a custom kind, as the server uses it. `custom_kinds.py` makes it from a definition."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

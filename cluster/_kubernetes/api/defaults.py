@@ -3,8 +3,6 @@
 Constant defaults are in the schema's tables, those that depend on other fields in the `defaults.py` of each group.
 """
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import kinds  # noqa: F401  (declares the structs of all kinds)
 from cluster._kubernetes.api.meta import Object, deep_copy
 from cluster._kubernetes.api.schema import REGISTRY

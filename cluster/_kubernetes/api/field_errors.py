@@ -1,7 +1,5 @@
 """Errors of fields, in Kubernetes' words, and the paths of fields."""
 
-from __future__ import annotations
-
 import difflib
 import json
 from collections.abc import Iterable, Sequence

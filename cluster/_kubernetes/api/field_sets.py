@@ -10,8 +10,6 @@ Everything else is one field as a whole, such as a list without keys or a select
 "Merge strategy").
 """
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping

@@ -3,8 +3,6 @@
 Like all rules of the groups they rely on the schema having checked types, required fields and single values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any

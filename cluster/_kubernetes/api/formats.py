@@ -3,8 +3,6 @@
 The messages and limits are Kubernetes' own (apimachinery: validation).
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from functools import lru_cache

@@ -5,8 +5,6 @@
 - An operation without a `value` has the value null.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

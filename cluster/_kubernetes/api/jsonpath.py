@@ -3,8 +3,6 @@
 A path that does not fit a value finds nothing there (Kubernetes: "JSONPath support").
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """One kind of object: its names, and where its validation, preparation and printer are."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 Kinds that are defined at run time stand in tables of their own; the functions here take the table to look in.
 """
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads the fields of a KubeletConfiguration that Capstan has: reserves, thresholds, and those of shutdowns."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -188,7 +186,7 @@ def _amount(path: str, resource: str, value: str, whole: Counter[str]) -> int:
         if value.endswith("%"):
             return int(units.parse_share(value) * whole[resource])
         amount = quantity.cpu_millis(value) if resource == "cpu" else quantity.whole_bytes(value)
-    except (UsageError, ValueError):
+    except UsageError, ValueError:
         amount = -1
     if amount < 0:
         raise UsageError(f"{path} cannot be {value!r}", remedy="an amount such as 500Mi, or a share such as 10%")

@@ -15,8 +15,6 @@ The rules are those of Kubernetes' "Server-Side Apply". A manager is the name of
 Objects are compared as Go writes them. A struct that is no pointer is always there, so no update adds or owns it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -322,7 +320,7 @@ def _applied_on_the_client(live: Object, manager: Manager) -> Fields:
     """Returns the fields that kubectl may take over: those that are still as its last-applied annotation says."""
     try:
         last = json.loads(annotations_of(live).get(_LAST_APPLIED, "") if manager.name == _KUBECTL else "")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return frozenset()
     if type(last) is not dict or last.get("apiVersion") != manager.version or type(last.get("metadata")) is not dict:
         return frozenset()

@@ -1,7 +1,5 @@
 """What objects of all kinds have: names, uids, owners, conditions, timestamps. An object is a plain dict."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

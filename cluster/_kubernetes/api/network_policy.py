@@ -1,7 +1,5 @@
 """What NetworkPolicies allow between two ends (networking.k8s.io/v1)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """The annotations and labels of the domain capstan.dev, and the warnings about those that would be ignored."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from cluster._kubernetes.api import quantity

@@ -1,7 +1,5 @@
 """Applies JSON patches, JSON merge patches (RFC 7386) and strategic merge patches as Kubernetes does."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from cluster._base.errors import StatusError

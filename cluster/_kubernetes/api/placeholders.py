@@ -1,7 +1,5 @@
 """Recognises the containers in which a placeholder, or a guess of the simulator, stands in for the real program."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Says whether a pod needs a closer look."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the limits in a pod's own `spec.resources` mean for its containers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds the other objects that a pod uses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api.meta import Object

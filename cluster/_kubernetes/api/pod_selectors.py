@@ -7,8 +7,6 @@ any. A key that begins with a dot is a field of the pod, as in `.status.phase=Ru
 A semicolon joins such texts to one that selects the pods of all of them, as in `shop/app=web;bank/app=web`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Warns of what in pods, their templates and claims is valid, but deprecated or probably a mistake."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import formats

@@ -3,8 +3,6 @@
 The columns and rows of each kind are in the `printers.py` of its group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Quantities: cpu, memory and counts as Kubernetes writes them ("100m", "1Gi", "1e3"), as exact numbers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from fractions import Fraction

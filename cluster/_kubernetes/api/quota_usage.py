@@ -1,7 +1,5 @@
 """How much of a ResourceQuota an object uses: counts, compute resources and storage (Kubernetes: pkg/quota/v1)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from typing import Any

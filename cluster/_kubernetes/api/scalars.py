@@ -1,7 +1,5 @@
 """The scalar types of the schema tables, and their checks in Kubernetes' words."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Callable, Mapping
@@ -99,7 +97,7 @@ def _signed_quantity(value: Any, path: Path, errors: Errors) -> None:
 def _quantity(value: Any, path: Path, errors: Errors) -> None:
     try:
         is_negative = quantity.parse(value).numerator < 0
-    except (ValueError, TypeError):  # TypeError: unhashable
+    except ValueError, TypeError:  # TypeError: unhashable
         _signed_quantity(value, path, errors)
         return
     if is_negative:
@@ -109,7 +107,7 @@ def _quantity(value: Any, path: Path, errors: Errors) -> None:
 def _canonical(value: Any) -> Any:
     try:
         return quantity.as_stored(value)
-    except (ValueError, TypeError):  # TypeError: unhashable; the check reports it
+    except ValueError, TypeError:  # TypeError: unhashable; the check reports it
         return value
 
 
@@ -143,7 +141,7 @@ def _in_utc(value: Any, timespec: str) -> Any:
     try:
         parse_time(value)
         return datetime.fromisoformat(value).astimezone(UTC).isoformat(timespec=timespec).replace("+00:00", "Z")
-    except (ValueError, OverflowError):  # the check reports it
+    except ValueError, OverflowError:  # the check reports it
         return value
 
 
@@ -164,7 +162,7 @@ def _base64(value: Any, path: Path, errors: Errors) -> None:
         return
     try:
         base64.b64decode(value, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         errors.undecodable(path, "...", "illegal base64 data")
 
 
@@ -266,7 +264,7 @@ def _canonical_values(value: Any) -> Any:
 def _in_thousandths(amount: Any) -> Any:
     try:
         return "0" if amount is None else quantity.rounded_up(amount)
-    except (ValueError, TypeError):  # TypeError: unhashable; the check reports it
+    except ValueError, TypeError:  # TypeError: unhashable; the check reports it
         return amount
 
 

@@ -42,8 +42,6 @@ Other types, and words that follow a type in this order:
 As in Go, null in a list or map is the zero value of the item, and null for a field means that it is absent.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping

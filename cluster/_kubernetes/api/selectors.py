@@ -1,7 +1,5 @@
 """Label selectors and field selectors, with Kubernetes' grammar and meaning. Parsed once, then matched many times."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Reads the fields of a KubeletConfiguration that say how long pods get when their node shuts down."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

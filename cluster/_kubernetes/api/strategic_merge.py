@@ -4,8 +4,6 @@ The entries that a patch names have the order of the patch, or of its `$setEleme
 that the patch does not name, so an init container that is patched in runs first.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from typing import Any
 

@@ -4,8 +4,6 @@ Functions for one kind are in the `strategy.py` of its group. They change the se
 a copy down to metadata: deeper values are copied before they change. They accept any shape: validation comes later.
 """
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object
 
 

@@ -1,7 +1,5 @@
 """Unknown fields of an object: finding and dropping them. The request's fieldValidation decides what happens."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from typing import Any

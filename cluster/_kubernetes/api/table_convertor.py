@@ -3,8 +3,6 @@
 They are those of `kubectl get`, except that a pod's STATUS shows a placeholder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._kubernetes.api.core.printers import pod_status

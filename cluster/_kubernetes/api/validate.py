@@ -1,7 +1,5 @@
 """Validation: finds everything that is wrong with an object, with the path of each field, in Kubernetes' words."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence

@@ -5,8 +5,6 @@ such a value up takes a fifth of the time of walking it. The key is the value's 
 1 from true and from 1.0.
 """
 
-from __future__ import annotations
-
 import marshal
 from collections.abc import Callable
 from typing import Any

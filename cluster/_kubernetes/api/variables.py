@@ -1,7 +1,5 @@
 """The references to variables, written $(NAME), in a container's command, arguments and environment."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

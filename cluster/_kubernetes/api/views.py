@@ -1,7 +1,5 @@
 """What the fields of pods, nodes, volumes and services mean, for all components. Nothing here changes an object."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal

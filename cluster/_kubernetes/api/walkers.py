@@ -4,8 +4,6 @@ Their callers prepare the tables. The module is compiled with the cores, so it i
 would outdate them. Whatever comes from a client is typed Any, keys too, because compiled code enforces annotations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

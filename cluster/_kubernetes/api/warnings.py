@@ -1,8 +1,6 @@
 """Warns clients of what Kubernetes has deprecated, what it ignores, what is probably a mistake, and fields that
 this cluster stores without acting on them."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The arguments of a request: typed fields of a map, or BadRequest that names the wrong one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

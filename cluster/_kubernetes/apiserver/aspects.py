@@ -1,7 +1,5 @@
 """Compares two versions of an object in the aspects on which components decide."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ Some controllers wait for a bookmark after a change of another kind, but none do
 while a fault is in force that may be aimed at the messages of one watch.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.config import Timing

@@ -4,8 +4,6 @@ StorageClass for each kind of disk, and the two PriorityClasses of the system.
 Idempotent: every apiserver does it when it starts, also several at once. Objects that exist are not changed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ are defined at run time, object.VERB for all kinds at once, podmetrics.VERB, nod
 subjectaccessreview.create, apiserver.ready, apiserver.health and apiserver.progress. The body is a map of arguments.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """One request that a verb carries out: its arguments, its user, its deadline, and whether it has written anything."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field

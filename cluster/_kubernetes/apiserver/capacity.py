@@ -5,8 +5,6 @@ come. Priority ends at the seats of `flowcontrol.py`: a Lease has a seat at once
 has one too. The seats bound the queue, and a request leaves it when its time is over.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable

@@ -4,8 +4,6 @@ Only the apiserver that makes a write knows its writer, and it may die or be cut
 apiserver also notes what its watch shows of the kinds through which chains of causes pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._base.cluster_names import split

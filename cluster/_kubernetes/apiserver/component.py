@@ -1,7 +1,5 @@
 """The apiserver: its parts, wired together, and what it does by the clock."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Iterable
@@ -386,5 +384,5 @@ def _last_seen(event: dict[str, Any]) -> float:
     meta = event["metadata"]
     try:
         return parse_time(event.get("lastTimestamp") or event.get("eventTime") or meta["creationTimestamp"])
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return parse_time(meta["creationTimestamp"])

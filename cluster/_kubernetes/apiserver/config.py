@@ -1,7 +1,5 @@
 """The configuration of an apiserver."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Network

@@ -1,7 +1,5 @@
 """Timeouts that share one timer. Nearly every request ends long before its deadline, and needs no timer of its own."""
 
-from __future__ import annotations
-
 import asyncio
 from math import inf
 

@@ -4,8 +4,6 @@ As in Kubernetes' lease reconciler, each apiserver keeps a key with its address 
 after each renewal it writes the addresses of all such keys into the endpoints.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """The errors of an apiserver, with Kubernetes' messages."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import exp
 from typing import Any

@@ -3,8 +3,6 @@
 Faults of the watch cache are in `storage/cacher.py`, those of single events in `storage/broadcaster.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TypeVar

@@ -8,8 +8,6 @@ Source: Kubernetes, "API Priority and Fairness", simplified.
     A request's width follows its work: a long list takes several seats.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field

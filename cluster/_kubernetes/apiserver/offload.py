@@ -1,7 +1,5 @@
 """Work on large objects runs beside the event loop, so that one client's megabytes do not hold up the others."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Iterator

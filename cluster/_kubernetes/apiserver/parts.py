@@ -1,7 +1,5 @@
 """The parts of an apiserver that forwarding and aggregation use. They cannot import `component`, which imports them."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Protocol
 
 from cluster._kubernetes.apiserver.admission.controller import AdmissionController

@@ -4,8 +4,6 @@ The transports are adapters: they read a message into an `ApiRequest` and write 
 `rest/handlers.py`).
 """
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -4,8 +4,6 @@ A client that knows several apiservers says so in each request. While this one i
 requests and ends those watches, and the client moves on. A client that knows only this apiserver is not concerned.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

@@ -6,8 +6,6 @@ gives up after a minute without a quorum, because a hook of its start cannot che
 An apiserver that has served once never ends for want of its store.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

@@ -1,8 +1,6 @@
 """Lets a few requests begin in each turn of the event loop. A burst then makes many short turns instead of one long
 one, and what does not wait here, a Lease's renewal or the store's answer, comes in between."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 

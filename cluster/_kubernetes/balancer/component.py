@@ -6,8 +6,6 @@ clients reconnect. If it says itself that it is not ready, it gets no new ones e
 A connection whose server has not sent anything yet moves to another server unnoticed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Iterable, Mapping, Sequence
@@ -140,7 +138,7 @@ class Balancer:
         try:
             async with asyncio.timeout(DIAL_TIMEOUT):
                 reader, writer = await _dial(server.endpoint)
-        except (OSError, TimeoutError):
+        except OSError, TimeoutError:
             return False
         connections = self._connections[server]
         try:

@@ -5,8 +5,6 @@ alive     any other response (it starts, has lost the store, or shuts down): for
 down      connection refused, no response for `silence` seconds, or a network partition
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable

@@ -15,8 +15,6 @@ The list as of 1000 then has version 10, which replaces version 20.
 Objects are shared by all readers, and equal parts by several objects: copy an object before you change it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field

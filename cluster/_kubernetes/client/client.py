@@ -18,8 +18,6 @@ client-go. Neither do Events: a scheduler and a kubelet have another client for 
 theirs already (`rate_limits.py`).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence

@@ -26,8 +26,6 @@
 As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable

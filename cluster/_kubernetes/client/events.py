@@ -1,8 +1,6 @@
 """Records Events in the background; equal ones become one object with a count. An Event that cannot be written is
 dropped."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict
 from dataclasses import dataclass

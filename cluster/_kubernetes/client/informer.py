@@ -1,7 +1,5 @@
 """Informers: keep all objects of a kind in a cache, and call back on each change."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Iterator, Sequence
 

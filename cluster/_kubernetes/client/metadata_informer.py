@@ -5,8 +5,6 @@ It serves all kinds that no controller names. The other kinds have a watch each,
 Kubernetes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from cluster._kubernetes.api.kinds import key_for

@@ -7,8 +7,6 @@ until `next_time`. `now` is in seconds of any monotonic clock.
     Rule 4: a key that is on `hold` is not given out before that ends.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from heapq import heappop, heappush
 from random import Random

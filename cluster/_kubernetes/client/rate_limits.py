@@ -6,8 +6,6 @@ request that finds none takes a future token and sleeps until that is there, so 
 they came. With 20 a second and a burst of 30, 50 requests at once leave as 30 now, and then one every 50 ms.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections import OrderedDict, deque

@@ -10,8 +10,6 @@ from its own revision, and so misses every change until the store has passed it.
 revision is refused, does it take the store's latest state. A tool does that at once, to show what is there.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

@@ -5,8 +5,6 @@ replaced by the equal part of an earlier one. Each object still compares equal t
 that is made from it loses nothing. As always in a cache, a reader copies an object before it changes it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 Object = dict[str, Any]

@@ -13,8 +13,6 @@
 The times are those of the profile `kubernetes`. They shrink with the keep-alive of watches.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 from random import Random

@@ -1,7 +1,5 @@
 """Keeps a component's work from costing it its Lease: pauses in long work, and a longer Lease for more work."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from cluster._base.config import PROFILES

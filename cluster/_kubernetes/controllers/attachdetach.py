@@ -10,8 +10,6 @@ a volume in `status.volumesInUse` before it mounts it, and as long as it is moun
             taint out-of-service. Then two nodes may write to one volume.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

@@ -1,8 +1,6 @@
 """How fast an autoscaler may change the number of pods: stabilization windows, policies, minimum and maximum
 (Kubernetes: pkg/controller/podautoscaler/horizontal.go)."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """What each metric of an autoscaler asks for, and what its answer means."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Values are whole thousandths: of a core, of a byte, of a request per second. The
 the number of pods may depend on it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Fills a ClusterRole that has an aggregationRule with the rules of the ClusterRoles that this selects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

@@ -1,7 +1,5 @@
 """A controller as a value: the kinds it watches, the keys that a change maps to, and its reconcile function."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field

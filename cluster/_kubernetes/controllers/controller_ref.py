@@ -1,8 +1,6 @@
 """Controller references: an owner adopts orphans that match its selector, and releases objects that no longer do
 (Kubernetes: ControllerRefManager)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

@@ -1,8 +1,6 @@
 """ControllerRevisions: the numbered history of a DaemonSet's or StatefulSet's templates. Their names are hashes of the
 template, so creating one twice has no effect."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The name of a Job contains its due time, so that a second create of the same Job
 die after any write: the next look finds the Job, and completes the status.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, tzinfo

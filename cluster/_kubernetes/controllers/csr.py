@@ -7,8 +7,6 @@ a kubelet's client certificate, and a node may renew its own.
 The group of the sender decides, because the controller manager cannot ask for a SubjectAccessReview on the bus.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from datetime import UTC, datetime
 from functools import partial

@@ -1,8 +1,6 @@
 """Keeps one pod of a DaemonSet on each eligible node, and rolls out new revisions. The pods are pinned to their nodes
 by affinity; the scheduler binds them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from itertools import chain

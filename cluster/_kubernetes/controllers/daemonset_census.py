@@ -1,7 +1,5 @@
 """Sorts the nodes by what a DaemonSet has to do there, so that a reconcile reads only the nodes that need it."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, insort
 from collections import Counter

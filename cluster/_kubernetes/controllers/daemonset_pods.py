@@ -1,7 +1,5 @@
 """The nodes that are eligible for a DaemonSet's pods, and the pod for a node."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from cluster._kubernetes.api import meta, views

@@ -1,7 +1,5 @@
 """Records the decisions of one controller: each write with its revision, and each wait when it begins and ends."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Rolls a Deployment from one ReplicaSet to the next. `rollout` has the arithmetic."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

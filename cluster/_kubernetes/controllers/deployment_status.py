@@ -1,7 +1,5 @@
 """A Deployment's status: counters, the conditions Available, Progressing and ReplicaFailure, the progress deadline."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Writes into each PodDisruptionBudget's status how many of its pods are healthy, and how many may be evicted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

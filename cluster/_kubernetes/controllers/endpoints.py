@@ -1,7 +1,5 @@
 """Keeps the Endpoints object of each Service; `endpointslice` shares the functions about pods."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

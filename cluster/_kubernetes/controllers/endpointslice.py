@@ -1,7 +1,5 @@
 """Keeps the EndpointSlices of each Service, with as few changes as possible: every proxy gets each changed slice."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Hints that keep a Service's traffic near its clients: `trafficDistribution`, and the topology mode Auto."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Copies the hand-made Endpoints of a Service without a selector into EndpointSlices, which proxies read."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Says why an EndpointSlice is written, from the difference between its ready endpoints before and after."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.reasons import decided, missed, seen
 from cluster._kubernetes.controllers.view import View

@@ -7,8 +7,6 @@
 The cache may lag, so a live read confirms that an owner is gone before a dependent is deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Literal
 

@@ -7,8 +7,6 @@ Autoscalers are read when their turn comes, not watched, so that a cluster witho
 the leader remembers what was recommended: after a failover the window begins with the current number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """A set of whole numbers that is kept as ranges, as the status of an Indexed Job lists them."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Set
 from itertools import chain

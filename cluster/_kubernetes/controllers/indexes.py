@@ -1,7 +1,5 @@
 """Looks objects up by what they refer to, at a cost that does not grow with the cluster. Results are sorted by key."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 
 from cluster._kubernetes.api import meta, views

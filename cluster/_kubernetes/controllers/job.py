@@ -5,8 +5,6 @@ successor waits, and `job_indexes` has the numbers of Indexed Jobs. A Job ends i
 or SuccessCriteriaMet stops its pods, and Failed or Complete follows when all are gone and counted.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field, replace

@@ -1,8 +1,6 @@
 """How long a Job waits before it replaces failed pods: longer after each failure in a row, as the kubelet does with
 containers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from cluster._base.backoff import Backoff

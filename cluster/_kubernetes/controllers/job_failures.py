@@ -1,7 +1,5 @@
 """When a Job has failed, or succeeded early: pod failure policy, limits and success policy."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Any, NamedTuple
 

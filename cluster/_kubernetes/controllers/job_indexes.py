@@ -1,7 +1,5 @@
 """The completion indexes of Indexed Jobs: how a status lists them, and how pods carry them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from itertools import islice
 from typing import Any

@@ -11,8 +11,6 @@ in the status and in the finalizer how far it came. A success of an Indexed Job 
 already when it is counted again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Any

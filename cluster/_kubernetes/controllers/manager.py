@@ -9,8 +9,6 @@ expectations for this. Failed keys are retried with backoff.
 Each controller has its own limit on requests, and the informers share another one. Leader election has none.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence

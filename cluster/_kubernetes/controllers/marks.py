@@ -1,7 +1,5 @@
 """Derives marks from the plans of reconcilers, which are pure and cannot mark anything themselves."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.controllers.plan_executor import PlanFailed
 from cluster._world.host import Host
 from cluster.controllers.plan import Delete, Elsewhere, Emit, Plan

@@ -1,8 +1,6 @@
 """Deletes the contents of a namespace that is being deleted, then removes its finalizer. The apiserver does the first,
 because it knows all kinds, and reports when the namespace is empty."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

@@ -10,8 +10,6 @@ A renewTime is compared only with the node's own earlier ones, so the clocks of 
 has gone back is no heartbeat, unless the profile is lenient.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 The pods of a node that calls itself not ready are left to its kubelet, and so stay ready while their probes pass.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

@@ -7,8 +7,6 @@ its resourceVersion: of two claims that choose one volume only one gets it.
 New volumes are made by `persistentvolume_provisioner.py`, which also removes those that are released.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta, views

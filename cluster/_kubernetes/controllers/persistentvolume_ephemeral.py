@@ -1,8 +1,6 @@
 """Creates the claims of a pod's `ephemeral` volumes (Kubernetes: ephemeral-volume-controller). The pod owns them, so
 the garbage collector deletes them with it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

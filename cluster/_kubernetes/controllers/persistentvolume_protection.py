@@ -1,8 +1,6 @@
 """Keeps a claim as long as a pod uses it, and a volume as long as a claim has it (Kubernetes: pvc-protection and
 pv-protection controllers). Admission gives both their finalizer."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._base.errors import StatusError

@@ -5,8 +5,6 @@ A disk is a folder that a kubelet makes when the volume is first mounted. Its da
 of the disk goes into an annotation of the Node, which outlasts a restart of either side.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 

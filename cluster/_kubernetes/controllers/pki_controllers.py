@@ -1,8 +1,6 @@
 """The controllers that need the cluster's keys: service accounts, their tokens, certificates. The libraries that sign
 are loaded only if there are keys."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

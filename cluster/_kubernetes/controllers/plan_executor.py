@@ -4,8 +4,6 @@ Consecutive creates (or deletes, strategic patches or reads) of one kind are sen
 so that an exhausted quota costs one rejected request and not five hundred (Kubernetes: slowStartBatch).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ the oldest finished ones beyond a threshold (Kubernetes: PodGC).
 It acts only at its sweeps, which are node_ttl_gc apart and begin when its manager begins to lead.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field

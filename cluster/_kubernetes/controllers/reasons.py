@@ -1,7 +1,5 @@
 """How a reconciler says why it writes or waits. `controller_words` has the sentence of each rule."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, TypeVar
 

@@ -1,7 +1,5 @@
 """Keeps the number of pods that a ReplicaSet or ReplicationController specifies."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from typing import Any

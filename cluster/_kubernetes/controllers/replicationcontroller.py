@@ -1,7 +1,5 @@
 """Keeps the number of pods that a ReplicationController specifies, by the rules of ReplicaSets."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from cluster._kubernetes.controllers import replicaset

@@ -5,8 +5,6 @@ that is created meanwhile changes the quota, so the update conflicts and is repe
 and may miss a new pod for a moment.) A pod that is still there after its grace period no longer counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 

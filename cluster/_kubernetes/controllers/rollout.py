@@ -1,8 +1,6 @@
 """The arithmetic of a Deployment's rollout: its ReplicaSets' sizes and revisions. `history` and `undo_patch` are for
 `rollout` on the command line as well."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Keeps the ConfigMap kube-root-ca.crt in every namespace, with which pods verify the apiserver's certificate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Keeps a ServiceAccount called default in every namespace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

@@ -1,7 +1,5 @@
 """Puts a token into each Secret of type kubernetes.io/service-account-token, and deletes it with its ServiceAccount."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Callable, Iterator
 from functools import partial

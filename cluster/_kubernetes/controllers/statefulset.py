@@ -4,8 +4,6 @@ No pod is created while another one has its name, even one that has been Termina
 kubelet can confirm that it has ended. (Kubernetes: pkg/controller/statefulset, with MaxUnavailableStatefulSet)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any

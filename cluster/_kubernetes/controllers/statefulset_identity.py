@@ -1,7 +1,5 @@
 """What makes the pods of a StatefulSet lasting: their names and labels, and claims that outlive them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -5,8 +5,6 @@ taint's timeAdded does not count, a pod that comes later has its whole toleratio
 again. Further taints and changed seconds do not move a timer that runs.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass

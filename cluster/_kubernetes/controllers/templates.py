@@ -1,7 +1,5 @@
 """Decides whether two pod templates give the same pods, which decides whether a workload's pods are replaced."""
 
-from __future__ import annotations
-
 import json
 from functools import lru_cache
 

@@ -3,8 +3,6 @@
 The time counts from the stamp of the condition, by the clock of the manager that leads now.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

@@ -1,7 +1,5 @@
 """What a reconciler may read: the cached objects, by name and by index."""
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Hashable
 from typing import Any, Protocol

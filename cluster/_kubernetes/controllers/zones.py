@@ -1,7 +1,5 @@
 """The health of each zone, and the rate at which its nodes may be evicted, for `nodelifecycle`."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from enum import Enum

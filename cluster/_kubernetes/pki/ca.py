@@ -1,8 +1,6 @@
 """Issues and parses certificates. The subject's common name is the user, its organizations are the groups (Kubernetes,
 "PKI certificates and requirements")."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -129,7 +127,7 @@ def defect_of(pair: CertificateKeyPair, ca: bytes = b"") -> str:
             return "its key is that of another certificate"
         if ca:
             cert.verify_directly_issued_by(x509.load_pem_x509_certificate(ca))
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
+    except ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm:
         return "it is not signed by the cluster's authority" if ca else "the certificate is damaged"
     return ""
 
@@ -138,7 +136,7 @@ def is_signed_by_bundle(pem: bytes, bundle: bytes, now: datetime) -> bool:
     """Returns whether an authority in `bundle` has directly signed the certificate, and may sign servers' at `now`."""
     try:
         cert, authorities = x509.load_pem_x509_certificate(pem), x509.load_pem_x509_certificates(bundle)
-    except (ValueError, x509.InvalidVersion):
+    except ValueError, x509.InvalidVersion:
         return False
     for authority in authorities:
         with suppress(ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm, x509.DuplicateExtension):
@@ -164,7 +162,7 @@ def _may_sign_for_servers(authority: x509.Certificate, now: datetime) -> bool:
 def _private_key(pem: bytes) -> PrivateKeyTypes | None:
     try:
         return load_pem_private_key(pem, password=None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         return None
 
 

@@ -11,8 +11,6 @@ Only their owner can read private keys (0600). A certificate that can be used is
 What cannot be made again is synced: all but the certificates that the authority issues.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Parses certificate signing requests and signs them (Kubernetes, "Certificate Signing Requests")."""
 
-from __future__ import annotations
-
 import binascii
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
@@ -104,6 +102,6 @@ def _parse(request: x509.CertificateSigningRequest) -> ParsedRequest:
         addresses = tuple(map(str, alternatives.get_values_for_type(x509.IPAddress)))
         rest = (x509.RFC822Name, x509.UniformResourceIdentifier)
         others = tuple(str(value) for kind in rest for value in alternatives.get_values_for_type(kind))
-    except (x509.ExtensionNotFound, ValueError):
+    except x509.ExtensionNotFound, ValueError:
         pass
     return ParsedRequest(subject_of(request.subject), names, addresses, others)

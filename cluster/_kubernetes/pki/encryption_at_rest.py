@@ -8,8 +8,6 @@ where NAME is that of the encryption key. The value's key in the store is authen
 to another key cannot be decrypted there.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import hashlib
@@ -123,7 +121,7 @@ def _parse_key(entry: Any, keys: dict[str, bytes], invalid: Callable[[str], Usag
         raise invalid(f"name: 1 to {_MAX_NAME_LENGTH} ASCII characters without a colon")
     try:
         key = base64.b64decode(secret if type(secret) is str else "", validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         key = b""
     if len(key) not in KEY_SIZES:
         raise invalid("secret: 16, 24 or 32 random bytes in base64")
@@ -198,7 +196,7 @@ class EncryptionKeys:
 
         try:
             return self._cipher(name).decrypt(rest[:NONCE_BYTES], rest[NONCE_BYTES:], storage_key)
-        except (InvalidTag, ValueError):
+        except InvalidTag, ValueError:
             text = f"the key {name!r} of {self._keys.source} does not decrypt the value"
             reason = "the value was changed or moved, or this is another key of the same name"
             raise DecryptionError(name, f"{text}: {reason}") from None

@@ -1,7 +1,5 @@
 """The administrator's kubeconfig: one context for each server, with certificates inline."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Mapping
 from typing import Any

@@ -1,8 +1,6 @@
 """Signs and verifies the JWTs of ServiceAccounts (RFC 7519). Claims are checked in
 cluster/_kubernetes/apiserver/auth/tokens.py."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from base64 import urlsafe_b64encode

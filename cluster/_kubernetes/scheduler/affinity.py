@@ -3,8 +3,6 @@
 The snapshot keeps the counts by domain up to date, so the answer for a node is a look-up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 The arithmetic rounds where Kubernetes rounds, because a single point can decide between two nodes.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Carries out a decision: binds the pod to its node, and finds out what happened if no answer comes."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.config import Timing

@@ -4,8 +4,6 @@ Only the holder of the Lease kube-system/kube-scheduler decides. The others keep
 cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from dataclasses import dataclass, field, replace

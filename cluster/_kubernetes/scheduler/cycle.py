@@ -1,7 +1,5 @@
 """One decision: filter, score, choose, or say in Kubernetes' words why a pod fits nowhere."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from random import Random

@@ -1,7 +1,5 @@
 """The scheduler's decisions with their triggers, as `capstan why` reads them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from itertools import islice

@@ -3,8 +3,6 @@
 A domain is one value of a node label, such as a zone or a host name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar

@@ -4,8 +4,6 @@ The filters, scores and decisions are the scheduler's own. The answer is about t
 has its node, as if it were scheduled again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from random import Random

@@ -3,8 +3,6 @@
 A filter answers with the reasons against; none is yes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from cluster._kubernetes.api import views

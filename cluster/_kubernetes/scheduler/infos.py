@@ -1,7 +1,5 @@
 """What the scheduler works out once about each pod and each node: `PodInfo` and `NodeInfo`, as in kube-scheduler."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

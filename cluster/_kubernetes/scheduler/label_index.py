@@ -1,7 +1,5 @@
 """Finds the few pods that a selector may match, without a look at the others."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._kubernetes.api.selectors import Selector

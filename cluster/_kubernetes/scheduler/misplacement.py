@@ -3,8 +3,6 @@
 Scores would hide the missing filter in most runs, so the pod goes to a node that the filter would have rejected.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """All filters for one pod, prepared once for all nodes. The cycle, preemption and explanations use the same ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 
 from cluster._kubernetes.api.scheduling.profiles import DEFAULT, Profile

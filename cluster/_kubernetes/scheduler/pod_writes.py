@@ -1,7 +1,5 @@
 """What the scheduler writes about pods besides bindings: why one has to wait, and the end of those that make room."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._base.errors import StatusError

@@ -4,8 +4,6 @@ On each node that fewer pods could open, all pods of lower priority are taken ou
 the most important first. The node whose victims matter least is chosen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -8,8 +8,6 @@ Times are the caller's, in seconds on one monotonic clock.
     unschedulable   fits nowhere; woken by `cluster_changed`, or after `retry` seconds at the latest
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from heapq import heappop, heappush
 

@@ -1,7 +1,5 @@
 """What would have to change for a node that a filter refuses, with the names and numbers of this very case."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 from cluster._kubernetes.api import meta, quantity, views

@@ -1,7 +1,5 @@
 """Volumes that were chosen for pods on their way to a node, until the watch shows them bound."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from cluster._kubernetes.api import meta

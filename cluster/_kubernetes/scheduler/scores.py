@@ -3,8 +3,6 @@
 Nodes with equal scores are left equal; the cycle chooses one at random.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from operator import add

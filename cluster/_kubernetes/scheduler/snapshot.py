@@ -1,7 +1,5 @@
 """Nodes and the pods on them as the scheduler counts them, assumed ones at once: facts worked out when they change."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Iterator, Mapping

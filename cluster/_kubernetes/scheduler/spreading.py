@@ -3,8 +3,6 @@
 With DoNotSchedule a constraint is a filter, with ScheduleAnyway a score (Kubernetes: plugin PodTopologySpread).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence, Sized
 from dataclasses import dataclass, field

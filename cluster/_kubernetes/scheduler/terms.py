@@ -1,7 +1,5 @@
 """Terms of pod affinity and anti-affinity, parsed once per pod."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -2,8 +2,6 @@
 node they are needed. The controllers for volumes do the rest, and the scheduler waits for it.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.errors import StatusError

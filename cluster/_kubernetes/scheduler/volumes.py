@@ -5,8 +5,6 @@ A claim whose class says WaitForFirstConsumer gets its volume after the node is 
 choice is kept as a reservation, so that no other pod gets the same volume, or another node for the same claim.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The components that run etcd, kube-scheduler and kube-controller-manager."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable

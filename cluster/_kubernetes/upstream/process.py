@@ -4,8 +4,6 @@ The child stays in the host's process group, to which the supervisor sends its s
 like those of `run-on`, so network faults reach them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import selectors

@@ -3,8 +3,6 @@
 Only etcd listens, on the address of its host. The other two serve nothing, and every path is in the cluster's folder.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -230,7 +228,7 @@ class EtcdLog:
         try:
             fields = json.loads(text)
             level, message = str(fields.pop("level")), str(fields.pop("msg"))
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             return Line(WARNING, text)
         for prefix in ("added-peer", "recovered-remote-peer", "remote-peer"):
             urls = fields.get(f"{prefix}-peer-urls") or fields.get(f"{prefix}-urls") or [""]

@@ -1,7 +1,5 @@
 """Functions of the command line and the fixture at 0ca710d, whose work `cluster._library` does now."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._base.config import ClusterSpec

@@ -1,7 +1,5 @@
 """The exit statuses and the wording that campaigns and grades had at 6f8253fc, and the command line has now."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

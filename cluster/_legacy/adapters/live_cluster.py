@@ -4,8 +4,6 @@
 partition stays until `heal`, or ends by itself after `--for`.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Mapping, Sequence

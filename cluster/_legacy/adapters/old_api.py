@@ -1,7 +1,5 @@
 """Functions and methods of cluster.api, the controllers and their helpers as 7bdfb46 had them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The apiserver's classes and the steps of a request as 7bdfb46 had them, before there was one pipeline."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """A container's file `spec` as a plain dict, as at 6f8253fc. Today it is a `Kept`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +20,6 @@ class ContainerFiles:
     def read_program(self: Any, key: ContainerKey) -> dict[str, Any]:
         try:
             data = unpack((self.of(key) / SPEC).read_bytes())
-        except (OSError, WireError):
+        except OSError, WireError:
             return {}
         return data if isinstance(data, dict) else {}

@@ -1,7 +1,5 @@
 """Parts of the node and DaemonSet controllers that earlier releases offered, and that the product no longer uses."""
 
-from __future__ import annotations
-
 import hashlib
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The helpers for final reads that earlier releases offered. The checks now note such gaps in their tally."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """How faults were distinguished and healed before they had owners."""
 
-from __future__ import annotations
-
 from cluster._world.proc.supervisor import supervisor
 
 THROUGH_THE_CLUSTER = ("drain", "moveLeader", "scale", "delete", "apply")

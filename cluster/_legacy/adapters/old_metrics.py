@@ -1,7 +1,5 @@
 """Prometheus' text format as 7bdfb46 wrote it, one text for each metric."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """The kubelet's back-off and statistics as 7bdfb46 had them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from nodes._kubelet import stats

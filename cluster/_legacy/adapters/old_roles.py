@@ -1,7 +1,5 @@
 """The targets of commands as 7bdfb46 found them: hosts, machines and roles such as `leader:store`."""
 
-from __future__ import annotations
-
 import asyncio
 import difflib
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The scheduler's classes as 7bdfb46 had them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Sessions whose commands the caller starts itself, as at 0ca710d. Today the fork server starts them."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import pty

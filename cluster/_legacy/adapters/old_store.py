@@ -1,7 +1,5 @@
 """The parts of a store member as 7bdfb46 put them together."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

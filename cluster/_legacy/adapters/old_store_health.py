@@ -1,7 +1,5 @@
 """The periodic probe of the store that /readyz once reported."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.errors import StatusError

@@ -1,7 +1,5 @@
 """The functions with which earlier releases handled the versions of a kind."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._kubernetes.api.field_sets import Changes, Path

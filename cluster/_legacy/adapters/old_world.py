@@ -1,7 +1,5 @@
 """The supervisor's record of a host as 7bdfb46 had it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import Any

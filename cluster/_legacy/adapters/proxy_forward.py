@@ -9,8 +9,6 @@ A new connection to an endpoint behind a partition hangs until the partition hea
 ones are reset. Connections to endpoints that have left the table go on, as with kube-proxy.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

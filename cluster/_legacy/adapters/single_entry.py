@@ -1,7 +1,5 @@
 """Carries out entries of a timeline one by one, outside of a run. What they do stays until the caller undoes it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

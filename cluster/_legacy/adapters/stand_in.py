@@ -1,7 +1,5 @@
 """Classes whose constructor took other arguments than it does today."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """Functions of the checks and reports that earlier releases offered, and that the product no longer calls."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

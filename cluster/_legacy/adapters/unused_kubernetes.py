@@ -1,7 +1,5 @@
 """Limits and functions of the control plane that earlier releases offered, and that the product no longer uses."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Names of the nodes' components that earlier releases offered, and that the product no longer uses."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

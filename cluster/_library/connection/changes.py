@@ -1,7 +1,5 @@
 """Checks a change of members or workers that a user has asked for by name, and carries it out."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

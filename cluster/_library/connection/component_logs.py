@@ -1,7 +1,5 @@
 """Reads the log or the journal of one component, and follows it as it grows."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

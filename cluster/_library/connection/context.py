@@ -1,7 +1,5 @@
 """The contexts through which actions reach a cluster that has no scenario: one of processes, or a simulated one."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Callable, Mapping

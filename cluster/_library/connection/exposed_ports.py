@@ -1,7 +1,5 @@
 """Says at which addresses and ports of the user's machine the Services of a cluster are reached."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal

@@ -1,7 +1,5 @@
 """Shows the logs of the user's hosts for a cluster that has no files to keep them in, as in a notebook."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The event loops on which blocking calls run: a real one in a thread of its own, or the simulator's."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import concurrent.futures

@@ -1,7 +1,5 @@
 """Says whether a cluster can enforce NetworkPolicies."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cluster._world.proc.layout import Layout

@@ -3,8 +3,6 @@
 `handle.AsyncCluster` holds a `RunningCluster` privately. Commands, federations and the pytest fixture use it directly.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import tempfile

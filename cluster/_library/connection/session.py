@@ -1,7 +1,5 @@
 """A connection to a running cluster: its folder, its world, and clients of the API and of the store."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shlex

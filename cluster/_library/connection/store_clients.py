@@ -1,7 +1,5 @@
 """Clients for what only some engines of the store can do."""
 
-from __future__ import annotations
-
 from typing import Protocol, cast
 
 from cluster._base.config import ONE_HISTORY

@@ -1,7 +1,5 @@
 """Waits for a condition outside of a scenario. If it does not come to hold, says what was seen instead, and why."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -76,7 +74,7 @@ def _causes(observer: Observer, condition: Condition) -> list[str]:
         return []
     try:
         explainer = Explainer(evidence_in_context(observer.context))
-    except (UsageError, OSError):  # as in a round of the gym
+    except UsageError, OSError:  # as in a round of the gym
         return []
     answers = failed_conditions.answers_to(explainer, as_asked(condition), observer.objects, None)
     headlines = [f"Why: {answer.headline}" for answer in failed_conditions.with_new_roots(answers)[:MAX_CAUSES]]

@@ -1,7 +1,5 @@
 """Words why the user's shell does not reach a port of the cluster, for every command that says so."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._base.addresses import PORT_SHIFT

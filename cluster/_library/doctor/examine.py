@@ -1,7 +1,5 @@
 """Runs all checks of `doctor` on a cluster, whether it is up or down."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import replace

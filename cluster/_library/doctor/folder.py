@@ -1,7 +1,5 @@
 """The cluster's folder: its description, permissions, space, and what a crash has left in it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Certificates, and the keys of tokens, of the bus and of Secrets."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
@@ -64,7 +62,7 @@ def _expiry(where: Path, spec: ClusterSpec, store: CertificateStore) -> Iterator
     for name in (CA, *certificate_requests(spec)):
         try:
             info = store.read_info(name)
-        except (UsageError, FileNotFoundError):
+        except UsageError, FileNotFoundError:
             continue
         if now < info.not_before:
             found.setdefault(f"not valid before {info.not_before:%Y-%m-%d} (is the clock right?)", []).append(name)

@@ -1,7 +1,5 @@
 """Checks what the cluster needs of the machine: ports, programs, memory, open files and processes."""
 
-from __future__ import annotations
-
 import os
 import resource
 from collections.abc import Collection, Iterator
@@ -96,5 +94,5 @@ def _control_group(name: str) -> int:
     try:
         group = Path("/proc/self/cgroup").read_text().rpartition("0::/")[2].strip()
         return int(Path("/sys/fs/cgroup", group, name).read_text())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return -1

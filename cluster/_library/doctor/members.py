@@ -1,7 +1,5 @@
 """The disks of the store's members (engine raft), and whether the objects on them fit the cluster's keys and subnet."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._base.config import ClusterSpec

@@ -1,7 +1,5 @@
 """Compares the members in the store's own configuration with cluster.json and with the folders in data/."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Checks whether the connections of pods are intercepted, without which no NetworkPolicy holds for them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._library.connection.policies import NOT_ENFORCED, REMEDY

@@ -3,8 +3,6 @@
 A process has failed if it has ended or is stopped. That it is slow is at most a warning.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Checks whether a cluster's pods get containers, and says what would give them some."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

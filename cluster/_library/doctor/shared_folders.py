@@ -1,7 +1,5 @@
 """Checks what the clusters of one project share: the folder `.capstan` and the image store."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reports the recent failovers that `why` traces to a busy machine. Load that has done no harm is no problem."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Says where the bundles of a run are, and how to try their states again."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cluster._base.program import command_line

@@ -1,7 +1,5 @@
 """Chooses the pod network of a run's own cluster on real containers, and refuses one that the machine cannot have."""
 
-from __future__ import annotations
-
 from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
 from cluster._world.proc.platform import require_linux

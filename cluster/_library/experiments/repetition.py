@@ -1,7 +1,5 @@
 """Reads the scenario of a recorded simulated run, so that its seed can repeat it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Compares what a scenario needs with what this machine has, before anything of its run is started or written."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

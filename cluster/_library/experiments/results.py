@@ -1,7 +1,5 @@
 """What the Python API returns about a cluster and about a run."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial

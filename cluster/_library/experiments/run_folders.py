@@ -1,7 +1,5 @@
 """The folders of runs that the user gave no name: makes them, and removes the oldest beyond a limit."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Runs a scenario in a world of its own or in a running cluster, and records it in a folder."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

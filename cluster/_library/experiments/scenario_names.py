@@ -4,8 +4,6 @@ Names are on by default, as with `up`. They are left out if no pod can look one 
 only delay the run, and be among the targets of its faults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -58,5 +56,5 @@ def _is_built_in(image: str, registry: Registry) -> bool:
     try:
         reference = Reference.parse(image)
         return reference.name in CATALOGUE and registry.find(reference) is None
-    except (UsageError, OSError):
+    except UsageError, OSError:
         return False

@@ -1,7 +1,5 @@
 """Reads a sweep file, which names a scenario, its variants, the seeds and the plots (docs/reference/sweeps.md)."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from contextlib import suppress

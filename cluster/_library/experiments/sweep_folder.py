@@ -8,8 +8,6 @@ runs/           the results and records of runs on real processes
 Tables, plots and the page are made anew from the rows. Any other file is the user's, and is never replaced.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os
@@ -81,7 +79,7 @@ def _written_files(folder: Path, identity: Mapping[str, str]) -> list[str]:
         check_format("the sweep", state.get(FIELD), FORMAT, str(file))
         differing = [part for part in DIFFERENCES if state["sweep"][part] != identity[part]]
         names = [str(name) for name in state["files"]]
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         text = f"{folder} is not empty, and its {STATE} is not that of a sweep"
         raise UsageError(text, place="--out", remedy=_ANOTHER) from None
     if differing:

@@ -1,7 +1,5 @@
 """Tells whether two commands ask for the same sweep, so that the runs of one can stand for those of the other."""
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import os
@@ -79,7 +77,7 @@ def _imported(file: Path, root: Path) -> Iterator[Path]:
     """Yields every file that an import might mean, whether it exists or not."""
     try:
         tree = ast.parse(file.read_bytes())
-    except (OSError, SyntaxError, ValueError, RecursionError):
+    except OSError, SyntaxError, ValueError, RecursionError:
         return  # the run says what is wrong with it
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):

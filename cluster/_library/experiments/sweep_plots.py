@@ -1,7 +1,5 @@
 """Reads the plots that a sweep is asked for. A file, the flags and Python all state them in the same form."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Writes the tables, the plots and the page of a sweep."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Sequence
 from pathlib import Path

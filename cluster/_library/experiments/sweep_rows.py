@@ -5,8 +5,6 @@ counts as a run that was not made. Of two lines for one run, the later one count
 stand only in the first line that has it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

@@ -1,7 +1,5 @@
 """Runs a scenario for each value of up to three fields and for each seed. The commands and Python come through here."""
 
-from __future__ import annotations
-
 import math
 import os
 import tempfile
@@ -357,7 +355,7 @@ def sweep(
     with driver.opened(folder):
         try:
             driver.run()
-        except (KeyboardInterrupt, UsageError):
+        except KeyboardInterrupt, UsageError:
             if folder is not None:
                 with suppress(UsageError):  # the first error says more
                     write_results(driver.data(), folder)

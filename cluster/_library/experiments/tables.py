@@ -1,7 +1,5 @@
 """Gives the tables of a run with their secret values masked, and writes tables as CSV files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path

@@ -4,8 +4,6 @@ Real processes cannot be stopped between two messages. So each choice becomes th
 has in the simulator. That is another experiment, and it says so: it may hold although the choices do not.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

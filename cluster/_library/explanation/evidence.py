@@ -1,7 +1,5 @@
 """Reads a cluster's folder for `capstan why`. It asks no host, so it needs no quorum and no apiserver."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Container, Iterator
@@ -87,7 +85,7 @@ def _has_dropped_records(layout: Layout, since: float) -> bool:
         return False
     try:
         failure = call_blocking(layout.control, "ping", timeout=_PING_TIMEOUT).get("journal_error")
-    except (UsageError, OSError):
+    except UsageError, OSError:
         return False
     return failure is not None and failure["time"] >= since
 

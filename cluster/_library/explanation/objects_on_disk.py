@@ -1,7 +1,5 @@
 """Reads a cluster's objects from the disk of a member of its store, for `capstan why`. It asks no process."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from functools import cache, partial
@@ -83,7 +81,7 @@ def _newest_space(spec: ClusterSpec, notes: Sequence[Record], disk_of: Callable[
     for member in sorted(members(spec), key=lambda name: -terms.get(name, 0)):
         try:
             space: Space = _finished(read_state(disk_of(member), config)).space
-        except (HaltError, OSError, KeyError):  # a member that runs may have removed a file meanwhile
+        except HaltError, OSError, KeyError:  # a member that runs may have removed a file meanwhile
             continue
         if space.revision > 1:
             return space

@@ -1,7 +1,5 @@
 """Gathers what a simulated cluster has recorded for `capstan why`, from the simulator's memory."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Adds to a cluster's evidence what the disk of its store has: its objects, and the secret values to be masked."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache

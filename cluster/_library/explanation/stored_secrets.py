@@ -2,8 +2,6 @@
 
 It asks no apiserver. So it works without a quorum, and it is no input that would move a simulated cluster."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Chooses how `why --verify` replays a cluster or a run. The command, the page and Python all come through here."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

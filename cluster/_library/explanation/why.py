@@ -1,7 +1,5 @@
 """Asks why something happened in a cluster or a run. The command, the Python API and the tour all come through here."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from contextlib import suppress
@@ -113,7 +111,7 @@ def answer_if_any(where: Path, subject: str) -> Answer | None:
     There is no answer in a round of the gym, or if the cluster's record cannot be read or lacks the subject."""
     try:
         found = ask(evidence_in_folder(where), subject)
-    except (UsageError, OSError):
+    except UsageError, OSError:
         return None
     return None if found.origin == "no reasons" else found
 

@@ -1,7 +1,5 @@
 """Starts a federation of processes, and starts and stops single members in its world."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import time

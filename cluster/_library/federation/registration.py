@@ -1,7 +1,5 @@
 """Creates, reads and deletes the Clusters of a hub on behalf of a user."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

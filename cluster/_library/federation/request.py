@@ -1,7 +1,5 @@
 """Reads the options of `federation up` and `federation join`, for the commands and the Python API."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

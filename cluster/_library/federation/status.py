@@ -1,7 +1,5 @@
 """Compares what the hub believes of a member with what is true."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """The two places in which a federation runs. Each starts and stops members, and holds an object for every cluster."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 The cluster's world then lists each fault, and ends it on `heal`, when its time is over, or with its owner.
 """
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from collections.abc import AsyncIterator, Sequence

@@ -1,7 +1,5 @@
 """Keeps the list of faults true where the supervisor cannot: it does not see an uncordon or a cleared alarm."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Its world keeps the list (`cluster/_world/held_faults`), and `custody.py` puts faults there.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Iterator, Sequence
 

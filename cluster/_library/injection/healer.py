@@ -3,8 +3,6 @@
 The supervisor starts it with the cluster's folder (`supervisor/stored_faults.py`), and keeps its output in its log.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

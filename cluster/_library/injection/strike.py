@@ -1,7 +1,5 @@
 """Carries out one entry of a timeline from its beginning to its end, on a cluster that is up."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

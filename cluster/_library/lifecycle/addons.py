@@ -1,7 +1,5 @@
 """Cluster DNS for `up`: the option --dns-upstream, and the installation of kube-dns."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

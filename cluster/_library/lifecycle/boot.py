@@ -1,7 +1,5 @@
 """Starts and stops clusters of processes: the one boot sequence of `up`, the tour, the gym and the Python API."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import os
@@ -406,7 +404,7 @@ def launch_supervisor(spec: ClusterSpec, where: Path, log_level: str) -> ProcWor
     prepare_for_new(where)
     try:
         world = launch(where, config, cores=_cores(replaced=spec.runs_own_code))
-    except (UsageError, OSError):
+    except UsageError, OSError:
         if new:
             remove_tree(where)
         raise

@@ -1,7 +1,5 @@
 """Makes a cluster's certificates, its keys and its kubeconfig."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime

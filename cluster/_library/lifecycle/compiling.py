@@ -1,7 +1,5 @@
 """Compiles the cores of this installation, whatever has installed it, without adding a package to its environment."""
 
-from __future__ import annotations
-
 import csv
 import io
 import os

@@ -1,7 +1,5 @@
 """Removes a temporary cluster when the program that started it ends, even if that program is killed."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Spares the garbage collector the modules and objects that a start makes, nearly all of which stay."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """A simulated cluster that exists only while it plays a scenario."""
 
-from __future__ import annotations
-
 import itertools
 import os
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Whether a cluster can start, and whether processes have started: the quick part of `doctor`."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Keeps a subfolder and a folder above it apart, where a command could surprise the user of either."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -5,8 +5,6 @@ trace there, so each start also notes its folder as a link in the user's state f
 while a cluster is there, and is removed otherwise.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The one way from the packed body of a message to a text that may be shown."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from typing import Any
@@ -33,7 +31,7 @@ def body_text(kind: str, packed: bytes, secrets: Secrets | None) -> str:
     mask = known.in_message_about_secret if kind.startswith("secret.") else known.in_data
     try:
         return json.dumps(mask(_readable(decoded(kind, unpack(packed)), shows_quotes=secrets is not None)))
-    except (ValueError, TypeError, LookupError, RecursionError):
+    except ValueError, TypeError, LookupError, RecursionError:
         return _size(len(packed))
 
 
@@ -42,7 +40,7 @@ def own_body_text(packed: bytes, secrets: Secrets) -> str:
     try:
         body = _readable(_with_texts(unpack(packed)), shows_quotes=True)
         return json.dumps(secrets.in_own_body(body))
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         return _size(len(packed))
 
 

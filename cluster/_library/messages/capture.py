@@ -1,7 +1,5 @@
 """Receives copies of the chosen messages from the processes of a running cluster, and keeps the latest in memory."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import socket

@@ -1,7 +1,5 @@
 """Follows the secret values of a running cluster, so that they can be masked where a container has quoted them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress

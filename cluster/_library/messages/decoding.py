@@ -4,8 +4,6 @@ Bytes that are neither a key of the store nor a packed map stay bytes, of which 
 chunks of snapshots and backups, which begin and end anywhere, are never read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What logs and journals may show during a round of the gym: what one component has seen, and never a fault."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """The chosen records in the journals of a cluster's hosts: those written so far, and those that follow."""
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import os

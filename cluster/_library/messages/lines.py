@@ -1,7 +1,5 @@
 """A record of a journal as text, with the body of its message on a second line."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Gets the bodies of a simulated run's messages by repeating the run."""
 
-from __future__ import annotations
-
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate

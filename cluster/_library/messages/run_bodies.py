@@ -1,7 +1,5 @@
 """Gives the bodies of a finished run's messages: those that it has kept, or else those of its replay."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Words a running cluster or federation, as one line for `repr` and as HTML."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._base.cluster_names import HUB, split

@@ -4,8 +4,6 @@ It sends no message to the cluster's components. They may be down, a message cou
 simulated cluster it would change what the seed repeats.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Mapping, Sequence
 from contextlib import closing

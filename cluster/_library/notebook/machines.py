@@ -1,7 +1,5 @@
 """Renders the machines of a cluster with their hosts, and the faults in force."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._base.cluster_names import split

@@ -1,7 +1,5 @@
 """Objects as programs give them: read from files, text or data, and applied whatever their kind."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

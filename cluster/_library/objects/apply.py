@@ -1,7 +1,5 @@
 """Applies objects as kubectl does: creates them, or merges them into those that are there."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from cluster._base.errors import StatusError

@@ -1,7 +1,5 @@
 """Turns a stored object into a manifest that another cluster accepts."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

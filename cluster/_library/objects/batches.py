@@ -1,7 +1,5 @@
 """Which objects of a file are sent side by side. One after the other, each would wait for its own sync of the store."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING

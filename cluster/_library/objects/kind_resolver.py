@@ -3,8 +3,6 @@
 Nothing is written if a kind is unknown; an object whose definition is in the file waits until the apiserver serves it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
@@ -133,7 +131,7 @@ def _kinds(definition: Object) -> list[Kind]:
             for version in spec["versions"]
             if version["served"]
         ]
-    except (KeyError, TypeError, AttributeError):
+    except KeyError, TypeError, AttributeError:
         return []
 
 

@@ -5,8 +5,6 @@ The custom resources of a cluster are read only for a word that names no built-i
     pods   po   Pod   deployments.apps   deployments.v1.apps   widgets.example.com   widget.v1beta1.example.com   all
 """
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The annotation in which `apply` keeps what it applied: byte for byte kubectl's, as kubectl compares it as text."""
 
-from __future__ import annotations
-
 import json
 import re
 from decimal import Decimal

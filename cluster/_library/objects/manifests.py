@@ -1,7 +1,5 @@
 """Objects from YAML or JSON files, folders and standard input; every error names the file and the line."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Finds the kubelet and the container that a request about a pod is for."""
 
-from __future__ import annotations
-
 from cluster._base.errors import UsageError
 from cluster._base.node_hosts import host_on
 from cluster._kubernetes.api.meta import Object, name_of

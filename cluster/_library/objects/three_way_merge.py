@@ -3,8 +3,6 @@
 What was applied last and is not wanted any more is deleted; what others have set stays (Kubernetes: apply).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -6,8 +6,6 @@ runs/NAME/       the record of a run that has not held
 1-KIND/          a finding: found.yaml and its record `found`, minimal.yaml and its record `run`
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os
@@ -99,7 +97,7 @@ class HuntFolder:
         """Returns the result of a run. One that cannot be read counts as none, so the run is made again."""
         try:
             return result_from_data(json.loads((self._runs / f"{name}.json").read_bytes()))
-        except (OSError, ValueError, TypeError, AttributeError):
+        except OSError, ValueError, TypeError, AttributeError:
             return None
 
     def add_result(self, name: str, result: Result) -> None:

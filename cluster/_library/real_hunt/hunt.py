@@ -1,7 +1,5 @@
 """Searches the seeds of a nemesis on real containers, and shrinks each finding to an ordinary scenario."""
 
-from __future__ import annotations
-
 import hashlib
 import math
 import time

@@ -1,7 +1,5 @@
 """The job of a hunt's workers: one run on real processes, in a cluster of its own."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """Measures how busy this machine is: whether it has room for one more run, and whether it has starved one."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

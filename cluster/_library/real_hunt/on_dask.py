@@ -4,8 +4,6 @@ A thread for each worker supplies it, and then takes runs from one queue wheneve
 tasks of Dask, whose scheduler would move them to workers that lack the images, and could not stop them.
 """
 
-from __future__ import annotations
-
 import queue
 import tempfile
 import threading

@@ -1,7 +1,5 @@
 """Has real runs made side by side, as many as the machine allows, and each of them only once."""
 
-from __future__ import annotations
-
 import os
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping

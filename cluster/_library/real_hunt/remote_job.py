@@ -1,7 +1,5 @@
 """The job of the process that makes a hunt's runs for a Dask worker, with the images and programs that were sent."""
 
-from __future__ import annotations
-
 import ast
 import os
 import re
@@ -99,7 +97,7 @@ def _first_imports(script: Path) -> Iterator[str]:
     """Yields the packages that a file imports before any other statement, which might change where they are sought."""
     try:
         module = ast.parse(script.read_bytes())
-    except (SyntaxError, ValueError):  # it may be written for a later Python, and else its runs will say so
+    except SyntaxError, ValueError:  # it may be written for a later Python, and else its runs will say so
         return
     for statement in module.body[ast.get_docstring(module) is not None :]:
         if isinstance(statement, ast.Import):

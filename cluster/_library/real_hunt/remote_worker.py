@@ -1,7 +1,5 @@
 """One Dask worker as a hunt sees it: it is supplied once, and then makes one run after the other."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time
@@ -111,5 +109,5 @@ def addresses(client: Any) -> set[str]:
     """Returns the addresses of the workers. There are none while the scheduler does not answer."""
     try:
         return set(client.nthreads(callback_timeout=LEASE)) if client.status == "running" else set()
-    except (OSError, RuntimeError):
+    except OSError, RuntimeError:
         return set()

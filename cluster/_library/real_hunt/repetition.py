@@ -1,7 +1,5 @@
 """Runs scenarios under several seeds on real processes, to learn how often they hold and what they measure."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace

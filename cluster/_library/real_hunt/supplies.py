@@ -1,7 +1,5 @@
 """Collects what a machine that shares no files with the hunt needs for its runs: images, and the user's programs."""
 
-from __future__ import annotations
-
 import os
 import platform
 import re

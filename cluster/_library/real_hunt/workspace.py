@@ -6,8 +6,6 @@
 The runs are made by a child process, because a thread of Dask cannot be stopped.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

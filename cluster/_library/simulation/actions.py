@@ -1,7 +1,5 @@
 """What its users have done to a simulated cluster, read from its log of inputs, and the scenario that does the same."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Divides the changes of a simulated cluster into bursts. Between two of them, a replay can take over from the log."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """A user's choices in a simulated cluster that is up. The command `time`, the pages and Python come through here."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

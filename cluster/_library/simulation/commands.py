@@ -15,8 +15,6 @@ Undoing b keeps 42 inputs and ends at 6.039 s. Undoing a then keeps 40, and ends
 No undo leaves a part of a command behind. Commands whose changes alternate in the log are therefore undone together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass

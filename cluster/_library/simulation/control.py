@@ -1,7 +1,5 @@
 """The user's control of a simulated cluster's time. The command `time`, the live page and Python come through here."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import secrets

@@ -1,7 +1,5 @@
 """What a simulated cluster has in its folder besides the files of any cluster. None of it outlasts `down`."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from pathlib import Path

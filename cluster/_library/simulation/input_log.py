@@ -1,7 +1,5 @@
 """The log of all that has reached a simulation from outside, as frames of msgpack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Starts the process of a simulated cluster, and ends it."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

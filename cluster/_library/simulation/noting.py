@@ -1,7 +1,5 @@
 """Lets a simulated cluster's log of inputs know what the library has done to it. Other worlds keep no such log."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -58,7 +56,7 @@ def _as_one_action(world: _LogsInputs, since: float, text: str, *, may_stay_half
     try:
         with _writes_as_parts(True):
             yield
-    except (UsageError, GeneratorExit):
+    except UsageError, GeneratorExit:
         raise
     except BaseException:
         if may_stay_half_done:

@@ -3,8 +3,6 @@
 An outcome is read from the cluster's files and disks, as `why` reads them, so taking it changes nothing.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass

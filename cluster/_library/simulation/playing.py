@@ -1,7 +1,5 @@
 """Lets a simulated cluster play a scenario, such as a lesson or a finding of a hunt (server/playing.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any

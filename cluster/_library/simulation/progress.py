@@ -5,8 +5,6 @@ JSON or nothing but spaces. The file is made when the cluster starts and then on
 a full disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os
@@ -57,7 +55,7 @@ def _read(where: Path, slot: int) -> Any:
     try:
         with (where / PROGRESS).open("rb", buffering=0) as file:
             return json.loads(os.pread(file.fileno(), _SLOT_BYTES, slot * _SLOT_BYTES))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

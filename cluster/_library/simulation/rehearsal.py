@@ -1,7 +1,5 @@
 """Runs a scenario once before it is played, to learn its stops and its verdict, and to refuse what cannot be played."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Decides which of a cluster's choices a saved scenario can repeat, and writes that of a cluster which plays one."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Mapping, Sequence

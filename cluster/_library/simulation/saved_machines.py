@@ -5,8 +5,6 @@ and `node add` fills gaps. So after `node remove worker-2`, a `node add` brings 
 worker-3. Such an addition is left out, and so is every later action that names worker-2.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

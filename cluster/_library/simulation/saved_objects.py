@@ -1,7 +1,5 @@
 """Follows the objects that the entries of a saved scenario write, since some entries depend on the earlier ones."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

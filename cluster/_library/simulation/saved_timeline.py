@@ -8,8 +8,6 @@ host down. A `for` counts from the moment at which its entry really begins, whic
 could end after the second kill. An end that is close to another entry is therefore an entry `heal` in its place.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Writes the actions of a simulated cluster's users as a scenario, at the same times."""
 
-from __future__ import annotations
-
 import math
 import os
 from bisect import bisect_left

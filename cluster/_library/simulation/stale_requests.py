@@ -1,7 +1,5 @@
 """Finds the stale reads among a user's requests, and the writes that they have missed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from math import inf
 from typing import Any

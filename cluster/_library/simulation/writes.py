@@ -4,8 +4,6 @@ A patch is repeated as it was sent. A write of a whole object gets the entry `re
 `saved_objects.py` makes a patch of it, since only the earlier writes say which fields it has removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

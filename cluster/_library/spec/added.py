@@ -1,7 +1,5 @@
 """Reads and checks the options `--add` and `--only` of `up`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

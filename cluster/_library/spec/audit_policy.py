@@ -1,7 +1,5 @@
 """`up --audit-policy`: read, check and save the policy by which the apiservers write their audit logs."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

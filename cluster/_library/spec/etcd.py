@@ -4,8 +4,6 @@ Before anything is started they are checked: the files can be used, etcd answers
 the objects of another cluster. Nothing is written to etcd.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from random import Random

@@ -1,7 +1,5 @@
 """Reads and checks the value of `up --kubelet`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any
@@ -24,7 +22,7 @@ def read(text: str) -> dict[str, Any]:
 
     try:
         stated = json.loads(json.dumps(yaml.safe_load(text)))  # a cluster's file has to hold them
-    except (yaml.YAMLError, TypeError, ValueError, RecursionError):
+    except yaml.YAMLError, TypeError, ValueError, RecursionError:
         stated = None
     if not isinstance(stated, dict):
         remedy = "such as '{shutdownGracePeriod: 30s, shutdownGracePeriodCriticalPods: 10s}'"

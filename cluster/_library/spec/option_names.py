@@ -1,7 +1,5 @@
 """Options that go by the same name in every command, and whose earlier names keep working without being shown."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar

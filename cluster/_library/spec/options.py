@@ -1,7 +1,5 @@
 """The options of `up`, for the command, the fixture and the Python API, and the ClusterSpec that follows from them."""
 
-from __future__ import annotations
-
 import difflib
 import os
 from collections.abc import Callable, Mapping, Sequence

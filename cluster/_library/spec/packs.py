@@ -1,7 +1,5 @@
 """`up --pack`: when workers share processes, and what follows from it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The options --replace and --without of `up`."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

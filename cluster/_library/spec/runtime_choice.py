@@ -1,7 +1,5 @@
 """The runtime and the names of a new cluster: containers and DNS, unless the user or the machine says no."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reads and checks the value of `up --scheduler-config`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The spec of a simulated cluster, from the keywords of the Python API."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """`up --store-option NAME=VALUE`: options of the store's members (store/config.py), named as in scenario files."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Finds the addresses 127.SUBNET.x.y for a new cluster."""
 
-from __future__ import annotations
-
 import os
 import socket
 import time

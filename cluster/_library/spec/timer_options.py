@@ -1,7 +1,5 @@
 """Applies `up --timer` to the timers that a cluster keeps, and guards those in its `cluster.json`."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Iterator, Sequence
@@ -140,5 +138,5 @@ def _stored_timing(file: Path) -> dict[str, Any]:
     """Returns only the times that the file has. A copy may be missing or damaged."""
     try:
         return dict(json.loads(file.read_bytes())["timing"])
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return {}

@@ -1,7 +1,5 @@
 """Backups: the key space and the options of a cluster in one file, and a new cluster from that file."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """How the cluster of a backup was started: what the file says about it, or what its objects show."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping
@@ -38,7 +36,7 @@ class Setup:
         """Reads the folder's audit policy. A damaged one is left out, because it must not prevent a backup."""
         try:
             return cls(spec, _checked(json.loads((where / audit_policy.KEPT).read_bytes())))
-        except (FileNotFoundError, ValueError, UsageError):
+        except FileNotFoundError, ValueError, UsageError:
             return cls(spec)
 
     def encode(self) -> str:
@@ -118,7 +116,7 @@ def _field(value: Any, *path: str | int) -> Any:
     try:
         for step in path:
             value = value[step]
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         return None
     return value
 

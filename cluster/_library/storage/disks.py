@@ -1,7 +1,5 @@
 """Reads the disks of a cluster's members, whether they run or not, and changes nothing on them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -111,7 +109,7 @@ async def _read(layout: Layout, name: str) -> MemberDisk:
 async def state_of(layout: Layout, spec: ClusterSpec, member: str) -> StateMachine:
     try:
         return await read_state(ReadOnlyDisk(layout.data(member)), parse(Config, store_config(spec), place="store"))
-    except (HaltError, FileNotFoundError):
+    except HaltError, FileNotFoundError:
         place = str(layout.data(member))
         raise UsageError("it has changed while it was read", place=place, remedy="try again", status=1) from None
 

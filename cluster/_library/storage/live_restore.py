@@ -1,7 +1,5 @@
 """Restores a backup's file into a cluster that is up. It checks the file, and the action `restore` does the rest."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path

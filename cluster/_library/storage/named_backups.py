@@ -1,7 +1,5 @@
 """Keeps what the action `backup` has taken in the cluster's folder, so that a later command can restore it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from urllib.parse import quote

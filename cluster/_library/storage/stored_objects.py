@@ -1,7 +1,5 @@
 """Reads the objects of a key space that no store serves, and fits them to another subnet and certificate authority."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass

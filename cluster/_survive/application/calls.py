@@ -1,7 +1,5 @@
 """Reads from a workload's settings which Services it names. That is a guess at what its program calls."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Reads a CIDR with host bits, such as 10.1.2.3/8, as Kubernetes did before its release 1.36: as the whole network."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from ipaddress import ip_interface
 from typing import Any

@@ -1,7 +1,5 @@
 """Says what is lost with an object of a kind that no run gets: nothing, an operator's pods, or the user's own."""
 
-from __future__ import annotations
-
 import re
 
 from cluster._kubernetes.api.meta import Object, dict_or_empty

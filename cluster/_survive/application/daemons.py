@@ -1,7 +1,5 @@
 """What the manifests say of a DaemonSet's nodes, and the cluster in which it is judged by them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds out how far a claim's disk can follow its pod, from the user's volumes and classes or else by assumption."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Literal

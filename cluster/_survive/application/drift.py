@@ -1,7 +1,5 @@
 """Says whether rollouts could bring all pods of a Deployment into one zone or onto one node."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 

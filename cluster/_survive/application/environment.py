@@ -1,7 +1,5 @@
 """Reads the variables, arguments and files that a container gets, wherever the manifests keep their values."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -4,8 +4,6 @@ A custom resource that resembles a built-in kind is tried as that kind, and so i
 has removed. All other unknown kinds are set aside. A note says each of these things.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections import Counter

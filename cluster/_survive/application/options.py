@@ -1,7 +1,5 @@
 """What the user has asked for, and has stated about their cluster and their programs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any

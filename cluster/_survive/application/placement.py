@@ -1,7 +1,5 @@
 """Reads from a pod's spec where it may run, and what keeps it apart from others."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

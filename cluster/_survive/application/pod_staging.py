@@ -1,7 +1,5 @@
 """Adapts the specs of pods to the cluster of the runs, and says what it has stood in for."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Reads what delays the start and the end of a pod: the sleeps of hooks and init containers, and tolerations."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

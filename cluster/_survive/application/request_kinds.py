@@ -1,7 +1,5 @@
 """Finds the Services to ask, and the ways in which each might answer. A run without faults chooses among them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

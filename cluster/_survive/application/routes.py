@@ -1,7 +1,5 @@
 """Reads where the Ingresses, HTTPRoutes and webhooks of an application lead."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """What all trials of one application have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -4,8 +4,6 @@ An object changes only where it names something of the user's cluster that this 
 stays: requests and quotas, hard spreads, budgets and traffic policies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Makes the objects that pods need and that are made elsewhere: by an operator, by a Job, or by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._base.errors import UsageError

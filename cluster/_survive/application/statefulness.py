@@ -4,8 +4,6 @@ A sign that is taken wrongly costs the user one patch. A sign that is missed may
 here errs on the side of caution. The lack of a sign never means that a program may run twice: only its owner knows.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

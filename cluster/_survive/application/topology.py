@@ -1,7 +1,5 @@
 """The nodes and zones of the user's cluster, as its Nodes or the options state them, or else as they are usual."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

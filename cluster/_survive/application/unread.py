@@ -1,7 +1,5 @@
 """A part of the application that could not be read, so that the answer says nothing of it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Finds the controllers that a repository has copied from their makers. Their next release would undo any patch."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import PurePath

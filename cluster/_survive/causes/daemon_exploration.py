@@ -1,7 +1,5 @@
 """Runs the faults of DaemonSets, each once for all that can share its run, and finds the cause of each harm."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 

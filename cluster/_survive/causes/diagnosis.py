@@ -1,7 +1,5 @@
 """Asks each kind of cause whether it explains what one trial has shown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Collects what the runs have shown of each cause."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Runs faults until each has struck its workloads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

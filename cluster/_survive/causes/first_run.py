@@ -1,7 +1,5 @@
 """Makes the run without faults: whether the application starts, how its Services answer, and which calls which."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Judges one run: what it did to each Service, and why."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

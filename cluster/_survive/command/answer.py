@@ -1,7 +1,5 @@
 """The answer that the Python API returns, and its files for people, for build servers and for programs."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import fields

@@ -1,7 +1,5 @@
 """The arguments of `survive`: their checks, and what they make together with `survive.yaml`."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Mapping, Sequence

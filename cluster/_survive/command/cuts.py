@@ -1,7 +1,5 @@
 """The whole job of `cap -f`: reads the application, makes its cuts, and writes the answer into a folder."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import ExitStack, closing

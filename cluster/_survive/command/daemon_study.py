@@ -1,7 +1,5 @@
 """Judges the DaemonSets of an application by their nodes: each fault once, and then the patches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

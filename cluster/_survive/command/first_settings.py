@@ -1,7 +1,5 @@
 """Writes a first `survive.yaml` from what an answer has assumed, for the user to correct."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Iterator, Mapping, Sequence

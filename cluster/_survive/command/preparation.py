@@ -1,7 +1,5 @@
 """Reads the application and its settings, and chooses their world. `survive` and `cap -f` both begin with this."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Records what an answer is made with. Of what may hold a secret under any name, it keeps only names or a digest."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """The whole job of `survive`: reads the application, runs its trials, and writes the answer into a folder."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

@@ -1,7 +1,5 @@
 """Reads `survive.yaml`, the file beside the manifests in which a team states its options and what it accepts."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Finds and reads the files that a team keeps beside its manifests: `survive.yaml`, and an earlier answer."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -62,7 +60,7 @@ def read_baseline(given: str) -> Baseline:
     text = read_text(file)
     try:
         data = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         data = None
     earlier = baseline.read(data, str(file))
     forget_document(text)

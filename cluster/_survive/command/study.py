@@ -1,7 +1,5 @@
 """Puts an application through its trials: a run without faults, each fault once, and then the patches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Chooses between real containers and the simulator, by the images that are at hand, and then the pod network."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE

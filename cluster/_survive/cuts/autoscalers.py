@@ -1,7 +1,5 @@
 """Decides whether the stand-in that watches the CPU can speak for the user's own autoscaler."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 from cluster._survive.application.model import Application, Workload
 from cluster._survive.application.statefulness import most_replicas

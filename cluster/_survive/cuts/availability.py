@@ -1,7 +1,5 @@
 """Measures what share of its requests one side got answered by one Service, from the cut to the end of the run."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise

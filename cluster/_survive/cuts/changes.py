@@ -1,7 +1,5 @@
 """Reads from the runs that have tried a change what became of it, for each side and each workload."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence

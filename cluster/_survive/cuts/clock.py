@@ -1,7 +1,5 @@
 """Turns the times of a run into seconds since its cut began, as they would be with Kubernetes' own timers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Turns the answer of `cap -f` into JSON data. docs/reference/cap.md describes its fields."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass
 from typing import Any

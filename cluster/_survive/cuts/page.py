@@ -1,7 +1,5 @@
 """Renders the answer of `cap -f` as one HTML page, with a picture of both sides of each cut. It has no script."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

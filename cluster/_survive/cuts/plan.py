@@ -5,8 +5,6 @@ workloads, and then at further places for those that it has missed. Say that db 
 everything else has one on worker-0. Then worker-3 is cut off in one run, and worker-0 in another.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The API cannot show a pod that lives on behind a cut, because it is Terminating 
 ran come from the kubelets' own journals.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The answer of `cap -f` as values. Times are seconds since the cut began, unless a class says otherwise."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -5,8 +5,6 @@ and a further one without any cut shows whether the change works at all. The run
 have the same *opening*, which lasts until shortly before the nodes count as lost. The simulator makes it only once.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

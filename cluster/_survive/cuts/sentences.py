@@ -1,7 +1,5 @@
 """Words the answer of `cap -f`. Workloads that fare alike share a sentence."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from cluster._survive.cuts.plan import KINDS

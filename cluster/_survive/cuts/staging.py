@@ -1,7 +1,5 @@
 """Changes the application where the cuts need more of it than `survive` does."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cluster._base.address_plan import AddressPlan

@@ -1,7 +1,5 @@
 """Puts an application through its cuts: a run without faults, and then the runs of each cut."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Renders the answer of `cap -f` for the terminal. The page has what is left out here."""
 
-from __future__ import annotations
-
 import textwrap
 
 from cluster._base.printable import printable

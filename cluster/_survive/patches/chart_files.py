@@ -1,7 +1,5 @@
 """The files of one installation of a chart: which of them takes a value, and what a draft of them renders to."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

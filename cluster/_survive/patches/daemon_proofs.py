@@ -6,8 +6,6 @@ so is one with which a rollout takes the DaemonSet's Service down. Of the faults
 on a field that these patches change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 

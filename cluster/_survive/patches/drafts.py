@@ -1,7 +1,5 @@
 """The texts of the user's files as a diff would leave them. Nothing here writes to those files."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator
@@ -53,7 +51,7 @@ class Files:
             new = yaml_edits.rewritten(old, change)
         except yaml_edits.Shared:
             raise Unfit(f"an anchor in {file.name} would carry it to another place") from None
-        except (ValueError, UsageError, yaml.YAMLError):
+        except ValueError, UsageError, yaml.YAMLError:
             raise Unfit(f"{file.name} could not be changed in place") from None
         if new.count("${") < old.count("${"):  # it may have other values in other clusters
             raise Unfit(f"it would replace a variable in {file.name}")
@@ -113,7 +111,7 @@ def _original(file: Path) -> str:
         return file.read_bytes().decode()
     except FileNotFoundError:
         return ""
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         raise Unfit(f"{file.name} cannot be read as UTF-8") from None
 
 

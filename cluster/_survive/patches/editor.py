@@ -1,7 +1,5 @@
 """Drafts one diff of the user's files for a set of patches, and reads the application from that draft again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -181,7 +179,7 @@ class Editor:
         try:
             application = take_in(as_installed([each for own in rendered.values() for each in own])[0])[0]
             meant = self._application.patched(each for wish in wishes for each in wish.patches)
-        except (UsageError, StatusError):
+        except UsageError, StatusError:
             raise _Failed(wishes, _MISRENDERED) from None
         of_charts = {Ref.of(each.object) for source in self._charts for each in rendered.get(source, ())}
         for source, own in self._wishes_by_source(wishes).items():
@@ -217,7 +215,7 @@ def _blaming(wishes: Sequence[Wish], source: str) -> Iterator[None]:
         yield
     except Unfit as error:
         raise _Failed(wishes, str(error)) from None
-    except (UsageError, StatusError):
+    except UsageError, StatusError:
         raise _Failed(wishes, f"{source} does not render with it") from None
     except OSError as error:
         raise _Failed(wishes, f"{source} could not be copied ({error.strerror or 'a file is unreadable'})") from None

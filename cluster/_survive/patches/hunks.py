@@ -4,8 +4,6 @@
 file. So a secret line is shown only if it is changed itself, or stands right below a change.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator, Sequence
 from difflib import SequenceMatcher

@@ -2,8 +2,6 @@
 
 Names only suggest a value or a line. It counts if rendering shows that the change arrives."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Puts patches into the folders that Flux or Argo CD installs, and values into their declarations."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 from collections.abc import Callable, Sequence
@@ -75,7 +73,7 @@ class InlineValues:
         file = _file_at(self.place_of(()))
         try:
             return not is_fetched(file) and any(map(self._is_meant, documents_in(Files().text(file))))
-        except (Unfit, UsageError):
+        except Unfit, UsageError:
             return False
 
     def write(self, files: Files, key: Sequence[str], change: Callable[[Any], Any]) -> None:

@@ -1,7 +1,5 @@
 """Puts patches into plain manifests, at the lines of their objects."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

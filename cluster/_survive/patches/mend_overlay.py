@@ -1,7 +1,5 @@
 """Puts patches into a kustomize folder, as files that its kustomization lists. Its bases stay as they are."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Brings the patches together as one diff of the user's own files, and proves the application that this gives."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field

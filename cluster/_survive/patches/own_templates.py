@@ -1,7 +1,5 @@
 """Finds the templates that give an object, if they are the repository's own."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

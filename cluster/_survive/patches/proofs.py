@@ -4,8 +4,6 @@ One cause can hide another, and a patch can make something stall. So this goes o
 now gets its patch too, and a patch that has done harm is withdrawn, until the patched application shows nothing new.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple

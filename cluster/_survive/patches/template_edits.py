@@ -2,8 +2,6 @@
 
 What the template computes is never replaced, so each value of the chart keeps its effect."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress
@@ -99,7 +97,7 @@ class Template:
         text = self._outline.text_of(node)
         try:
             result = yaml_edits.rewritten(" " * node.column + text[node.column :], lambda _: {node.key: new})
-        except (ValueError, UsageError, yaml.YAMLError):
+        except ValueError, UsageError, yaml.YAMLError:
             raise _Computed from None
         return text[: node.column] + result[node.column :]  # a dash may stand before the key
 

@@ -1,7 +1,5 @@
 """Finds the fields in the text of a Helm template by their indentation. Nothing is executed, so this is a guess."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Changes values in the text of a YAML or JSON file, and leaves its comments and its layout as they are."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Reads an earlier answer, as far as the gate compares with it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
@@ -101,7 +99,7 @@ def read(data: Any, place: str) -> Baseline:
         return _with_daemon_sets(replace(_baseline(data, place), lacked=Lacked.of(data)), data)
     except UsageError as error:
         raise UsageError(error.args[0], place=place, remedy=error.remedy) from None  # its status 1 would mean "down"
-    except (LookupError, TypeError, ValueError, AttributeError):
+    except LookupError, TypeError, ValueError, AttributeError:
         remedy = "name the file survive.json of an earlier answer, or its folder"
         raise UsageError("it is no answer of `survive`", place=place, remedy=remedy) from None
 

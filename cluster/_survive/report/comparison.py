@@ -1,7 +1,5 @@
 """Compares an answer with its baseline: which harm has grown, which is the cost of a mend, and what is mended."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

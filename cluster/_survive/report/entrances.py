@@ -1,7 +1,5 @@
 """Finds where an application is entered and which Service needs which, and from that what takes each entrance down."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 

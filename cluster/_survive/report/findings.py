@@ -1,7 +1,5 @@
 """Turns the causes that the runs and the manifests have shown into the findings of the answer."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

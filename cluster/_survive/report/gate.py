@@ -1,7 +1,5 @@
 """Decides which findings fail a team's job: those that are neither accepted nor known from an earlier answer."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

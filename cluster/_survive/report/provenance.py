@@ -1,7 +1,5 @@
 """What an answer was made with, and how two answers differ in that."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple

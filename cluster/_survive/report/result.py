@@ -1,7 +1,5 @@
 """The answer to "does my application survive?", as values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

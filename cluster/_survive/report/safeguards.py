@@ -3,8 +3,6 @@
 Runs cannot tell a flaw that a change has made from one that it has only uncovered, since one cause hides another.
 The safeguards of two answers can."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Mapping
 from typing import NamedTuple

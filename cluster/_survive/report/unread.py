@@ -1,7 +1,5 @@
 """Decides whether a part that could not be read is excused: the team accepts it, or the baseline lacked it too."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path

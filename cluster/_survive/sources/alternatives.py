@@ -1,7 +1,5 @@
 """Sorts what cannot be in one cluster together into the alternatives among which the user has to choose."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

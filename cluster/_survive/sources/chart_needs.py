@@ -1,7 +1,5 @@
 """Concludes from helm's error what a chart may lack. These are guesses, which count only if the chart then renders."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cached_property

@@ -7,8 +7,6 @@ The one exception is a chart that rejects the namespace `default` when the user 
 namespace, and is read.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Lists the values that a chart knows: those of its values.yaml, of its subcharts', and those that templates name."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

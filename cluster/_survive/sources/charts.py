@@ -1,7 +1,5 @@
 """Renders a Helm chart into the objects that `helm install` leaves in a cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ Examples and tests count only if nothing else has a workload. A base or a subcha
 has rendered. What fails counts as an unread part of the application.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Recognises a chart whose workloads have all vanished, as they do when a value in their condition is missing."""
 
-from __future__ import annotations
-
 from pathlib import Path, PurePosixPath
 
 from cluster._kubernetes.api.meta import Object

@@ -1,7 +1,5 @@
 """Turns objects that a cluster has returned, as `kubectl get -o yaml` prints them, into manifests that install them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

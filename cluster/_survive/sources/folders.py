@@ -1,7 +1,5 @@
 """Lists the YAML and JSON files and their templates in a folder and below it, and the folders that are not entered."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import deque

@@ -1,7 +1,5 @@
 """Lets kustomize render the charts that a kustomization lists under `helmCharts`, without downloading any."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import tempfile

@@ -1,7 +1,5 @@
 """Finds what could be installed from a folder: its charts, its kustomize folders and its plain manifests."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Hashable, Iterator

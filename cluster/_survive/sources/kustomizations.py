@@ -1,7 +1,5 @@
 """Finds what a kustomize folder includes without rendering it, and renders it."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

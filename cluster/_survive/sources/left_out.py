@@ -1,7 +1,5 @@
 """Accounts for each file and folder of the input: it was read, or it was left out for a reason."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Reads the objects of one file, and tells manifests from templates, patches and the YAML of other tools."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Finds the line from which a field of a rendered object comes, among the files of a kustomize folder."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterator

@@ -4,8 +4,6 @@ The answer is masked as a value, before it is worded, wrapped or escaped. So the
 need not take care. A file that would not work with a mask keeps the value, and says so in its first line.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Tells the files of earlier answers from the user's own, which may lie in the same folder."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

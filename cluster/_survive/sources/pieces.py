@@ -1,7 +1,5 @@
 """The pieces that were read in a folder, and which of them cannot be installed together."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Refuses an application that asks for more pods or nodes than the runs can build, before any is built."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._base.errors import UsageError

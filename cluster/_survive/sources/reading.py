@@ -1,7 +1,5 @@
 """Reads an application from the paths that the user names: manifests, kustomize folders, Helm charts, repositories."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

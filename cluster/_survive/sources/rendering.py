@@ -1,7 +1,5 @@
 """Runs the user's helm or kubectl to render a folder."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Reads the application that runs in a cluster, as the manifests that would install it again."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cluster._base.errors import UsageError

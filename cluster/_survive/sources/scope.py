@@ -1,7 +1,5 @@
 """What the user has named and excluded, and the names of a path that are the same in every checkout."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

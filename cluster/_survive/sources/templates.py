@@ -4,8 +4,6 @@ No template is executed. A placeholder within a line becomes a word, which will 
 the validation refuses for a number or a mapping. Conditions and loops stay, so that the text does not parse.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path, PurePath
 

@@ -1,7 +1,5 @@
 """Tells which helmfiles, Jsonnet files and packaged charts of a folder install something that was not read."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Decides whether two objects are one, and whether two sets of workloads are variants of one application."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The folder's first file is its index. Each other file is entered there before it
 however the command ends. Only files are ours, and never a whole folder: the user may keep manifests beside them.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """Keeps the observations of simulated trials. Such a run repeats exactly, so it need not be made again."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import sys
@@ -46,7 +44,7 @@ class Cache:
                 return None
             serialization.unpack(data[_DIGEST:])
             os.utime(self._folder / name)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         return Result(0, "holds", "it was simulated before", parcel=data[_DIGEST:])
 

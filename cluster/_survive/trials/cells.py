@@ -1,7 +1,5 @@
 """What the trials have shown of one Service: a cell of the table, and an incident."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Literal
 

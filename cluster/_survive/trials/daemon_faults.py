@@ -4,8 +4,6 @@ A fault stays in force until every DaemonSet has had the time to bring a ready p
 that, so the scenario is violated for as long as a node is left without one, or a rollout stands still.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

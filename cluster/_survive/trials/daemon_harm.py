@@ -5,8 +5,6 @@ return until the pod is ready, and a lost one never does. The DaemonSet is down 
 the fault's waits are over, and degraded if every node has got it back by then.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise

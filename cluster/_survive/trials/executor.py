@@ -1,7 +1,5 @@
 """What a study needs of its surroundings: a folder, runs, and a way to show progress."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol

@@ -1,7 +1,5 @@
 """What production does to an application. Each fault is a timeline that lasts as long as its effects, and no longer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

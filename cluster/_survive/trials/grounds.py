@@ -1,7 +1,5 @@
 """Says how each result is known: seen on real containers, simulated, or resting on an assumption."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """Measures what the clients of one Service suffered in one trial, in the time that it would take in production."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Each task is a variant with the scenario's `text` and `name`, the `files` that i
 headers. It may name a running `cluster`, and the store of the `images`. Simulated ones are in `simulated_job.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

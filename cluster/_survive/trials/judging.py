@@ -1,7 +1,5 @@
 """Turns the runs of the user's own command into cells."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """Guards the pods of a running cluster that are no part of the application, and says what the faults did to them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from cluster._survive.application.model import Ref

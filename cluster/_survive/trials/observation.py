@@ -1,7 +1,5 @@
 """What is kept of one run: the requests, the lives of the pods, and the fault. A worker process sends it back."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

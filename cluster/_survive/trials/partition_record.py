@@ -1,7 +1,5 @@
 """What is kept of a run with a partition, beyond its requests and pods: above all, what the API did not show."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import NamedTuple

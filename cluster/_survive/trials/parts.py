@@ -1,7 +1,5 @@
 """Finds the part of a simulated application that can affect some workloads, so that a proof needs only that."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from cluster._kubernetes.api import views

@@ -1,7 +1,5 @@
 """Has a study's trials made by the pool of the hunts, or by a Dask cluster, and keeps its files."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Turns a fault into ordinary scenarios, with as few runs as it takes to strike each workload once."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import deepcopy

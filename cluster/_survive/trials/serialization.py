@@ -1,7 +1,5 @@
 """Packs an observation into bytes, for the way back from a worker and for the cache. Unpacking runs no code."""
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass, replace
 from typing import Any
 

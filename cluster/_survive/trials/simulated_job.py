@@ -3,8 +3,6 @@
 An order has the scenario as a `document`, the `files` of its objects, and the `variables` for its headers.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds what a run has left unfinished, and the Event that says why."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterator
 

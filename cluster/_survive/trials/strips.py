@@ -1,7 +1,5 @@
 """Reduces the requests and pods of one Service in one trial to the few numbers that a picture of it needs."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Decides how the requests of one trial are judged, so that chance does not decide whether a Service was down."""
 
-from __future__ import annotations
-
 import math
 
 from cluster._base.config import PROFILES

@@ -3,8 +3,6 @@
 It has a timer only while jobs are under way, or a shortage has yet to end. Containers are named by their ids.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Mapping

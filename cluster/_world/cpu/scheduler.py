@@ -3,8 +3,6 @@
 Rates are constant between two events. An event is the end of a job, of a quota, of a hog's work or of a period.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

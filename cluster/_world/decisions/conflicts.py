@@ -1,7 +1,5 @@
 """The decision with which a replica of the engine eventual drops acknowledged writes."""
 
-from __future__ import annotations
-
 from zlib import crc32
 
 from cluster._world.decisions.values import Decision

@@ -1,7 +1,5 @@
 """The sentences for the decisions of the controllers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

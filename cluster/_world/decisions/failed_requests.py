@@ -4,8 +4,6 @@ This links a silence through the store to its cause: a kubelet waits for its api
 the store, which waits for a majority.
 """
 
-from __future__ import annotations
-
 from typing import Literal, Protocol
 
 from cluster._base.errors import StatusError

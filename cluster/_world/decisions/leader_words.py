@@ -1,7 +1,5 @@
 """The sentences for the decisions of the store's members, the apiservers and the candidates for Leases."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

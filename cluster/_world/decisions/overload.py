@@ -1,7 +1,5 @@
 """The decisions about a full store, an overloaded apiserver and the lists behind it, and their sentences."""
 
-from __future__ import annotations
-
 from cluster._world.decisions.values import Earlier
 from cluster._world.host import Address
 

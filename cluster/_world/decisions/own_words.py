@@ -1,7 +1,5 @@
 """The form and the sentence of a decision that a user's own host has recorded."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

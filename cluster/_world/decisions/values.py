@@ -4,8 +4,6 @@ A *subject* is "KIND/KEY" for an object, as in "Pod/default/web-0" and "Node/wor
 "leader:store", "leader:scheduler" and "leader:controller-manager".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """A decision as a sentence whose grammatical subject is the host, as in "evicted web-0, which tolerates no taint"."""
 
-from __future__ import annotations
-
 from cluster._world.decisions import conflicts, controller_words, leader_words, overload, own_words, pod_words
 from cluster._world.decisions.values import Decision
 

@@ -1,7 +1,5 @@
 """Writes and reads the faults in force as a `status` has them: the `rules`, and the faults that are `held`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the record of faults needs of a world. Nothing in it asks which faults are in force."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

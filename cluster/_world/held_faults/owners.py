@@ -1,7 +1,5 @@
 """Says whose a fault is, so that the end of a run or a program undoes its own faults and no others."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """Knows which faults hold which hosts and clocks, and what follows from that. It changes nothing in a world."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from typing import Literal

@@ -1,7 +1,5 @@
 """Knows whose each rule is, and keeps the rules that are out of force for a while. It changes nothing in a world."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._world.faults import Rule

@@ -1,7 +1,5 @@
 """Carries out the requests that begin and end faults, in either world, and keeps the record of them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

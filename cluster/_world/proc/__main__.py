@@ -4,8 +4,6 @@ It receives its configuration over the socket FD, imports everything, and forks 
 process stays as the fork server. A template leaves that to a copy of itself, and waits for the next configuration.
 """
 
-from __future__ import annotations
-
 import gc
 import importlib
 import os

@@ -1,7 +1,5 @@
 """Counts the boots of each host over `down`, `up` and removal, so that an answer to an earlier boot never matches."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path
@@ -47,7 +45,7 @@ class BootCounter:
     def _read(self, file: Path) -> int:
         try:
             return int(file.read_bytes())
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             return 0
 
     def _write(self, path: Path, boot: int) -> None:

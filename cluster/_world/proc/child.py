@@ -1,7 +1,5 @@
 """The body of every host process: receive its settings, build a host, run one component, and end with it."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

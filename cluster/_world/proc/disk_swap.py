@@ -10,8 +10,6 @@ renamed at once, so one rename decides, and the others can be repeated:
 If the machine fails after the first rename, the next program that takes the folder's lock calls `recover`.
 """
 
-from __future__ import annotations
-
 import itertools
 import tempfile
 from collections.abc import Mapping

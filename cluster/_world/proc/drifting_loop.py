@@ -4,8 +4,6 @@ It is asyncio's own loop, because uvloop's time cannot be changed. Its clock is 
 files and sockets: a timer of one second fires after 1 / rate true seconds.
 """
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 import time

@@ -1,7 +1,5 @@
 """Builds the `Host` of a process from its settings: clock, links, bus, disk and journal."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -1,7 +1,5 @@
 """The journals of a cluster's processes: writing one, batched and with a limit of its size, and reading them all."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

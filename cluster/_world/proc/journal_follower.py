@@ -1,7 +1,5 @@
 """Reads the journals of a running cluster from their beginning, and later only what has been added."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Follows the journals of running processes, from now on."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from contextlib import suppress

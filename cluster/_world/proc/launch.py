@@ -1,7 +1,5 @@
 """Starts the process tree of a cluster and ends it: blocking functions for the command line."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shlex
@@ -169,7 +167,7 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
         end_orphans(layout)
         try:
             call_blocking(layout.control, "down", timeout=TIMEOUT)
-        except (UsageError, OSError):  # its socket is gone, it is stopped, or it hangs
+        except UsageError, OSError:  # its socket is gone, it is stopped, or it hangs
             _terminate(root_processes(layout.root))
         if not _wait(lambda: layout.is_up() or any(is_alive(process.pid) for process in roots)):
             raise UsageError(f"processes still run after {TIMEOUT:g} s", place=str(layout.root), status=1)

@@ -13,8 +13,6 @@ hosts MEMBER.NAME are there, while journals, keys of the bus and sockets are the
 path back.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os
@@ -247,7 +245,7 @@ class Layout:
         its name then belongs to another cluster."""
         try:
             return os.path.samefile(".", self.root)
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return False
 
     def is_emptied(self) -> bool:
@@ -312,7 +310,7 @@ class Layout:
         try:
             with open(self.lock, "rb") as file:
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)  # shared: two that look do not see each other
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return False
         except BlockingIOError:
             return True

@@ -4,8 +4,6 @@ A container writes under its owner's user ID, and may leave whatever modes it li
 containers/MACHINE/POD/NAME/ATTEMPT, and keeps volumes in folders whose names begin with a dot.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

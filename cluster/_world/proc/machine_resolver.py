@@ -1,7 +1,5 @@
 """The machine's resolv.conf, as a pod can use it."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from pathlib import Path

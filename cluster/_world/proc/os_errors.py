@@ -1,7 +1,5 @@
 """Errors of the operating system that the user can mend, as cause and remedy."""
 
-from __future__ import annotations
-
 import errno
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """A user's program in a session of its own, which is paused and ended with all that it has started."""
 
-from __future__ import annotations
-
 import os
 import resource
 import signal

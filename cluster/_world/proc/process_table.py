@@ -5,8 +5,6 @@ because psutil does not tell a deleted folder from a new one of the same name. E
 so its command line has its name and its folder (`spawned_arguments`).
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds the programs of Kubernetes that a cluster can run as hosts."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterable

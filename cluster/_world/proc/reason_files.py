@@ -4,8 +4,6 @@ Each host appends its `REASONS` to the file NAME through all of its boots, in th
 NAME.old and replaces the one before. Each program that injects a fault appends to the file `faults`.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 from bisect import bisect_right

@@ -4,8 +4,6 @@ Such a folder may hold folders without permissions, links to the user's files, a
 and of Python's stack. `shutil.rmtree` fails at the first and the last.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat
@@ -55,7 +53,7 @@ def _walk(
     errors: list[OSError] = []
     try:
         fd = os.open(path.parent, _FOLDER & ~os.O_NOFOLLOW)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return errors
     except OSError as error:
         return [error]

@@ -1,7 +1,5 @@
 """The limits of what a cluster keeps of its past, and the removal of what is beyond them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass

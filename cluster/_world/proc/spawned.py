@@ -3,8 +3,6 @@
 `supervisor/spawn.py` starts it. The fork server and the supervisor read their configuration from the standard input.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

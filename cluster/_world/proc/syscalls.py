@@ -3,8 +3,6 @@
 conda-forge's and uv's builds lack them, so they are made through the C library on every Python.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 from collections.abc import Collection

@@ -3,8 +3,6 @@
 It has what `logger` is given, the events of the process's journal in words, and the warnings and errors of libraries.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

@@ -1,7 +1,5 @@
 """Tries in a child process what could not be undone in this one, such as a seccomp filter or a namespace."""
 
-from __future__ import annotations
-
 import os
 import warnings
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What a scenario, a test or a command may do to a running cluster of processes, or to one member of a federation."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

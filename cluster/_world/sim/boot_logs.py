@@ -1,7 +1,5 @@
 """Keeps what a master's programs would have written to their logs, so that their kubelet can serve it."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 

@@ -13,8 +13,6 @@ A user's choice is listed for the next whole microsecond, and is then made as an
 it from the start does exactly the same.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextvars import copy_context

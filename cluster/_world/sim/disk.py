@@ -1,8 +1,6 @@
 """A simulated disk, at least as nasty as a real one: a crash can keep a random prefix of what was not synced, or
 random sectors of it with zeros for the others."""
 
-from __future__ import annotations
-
 import asyncio
 import zlib
 from collections.abc import Awaitable, Callable

@@ -3,8 +3,6 @@
 Bodies are packed when they are sent and unpacked when they arrive, so hosts share no objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import Context
 from dataclasses import dataclass, field

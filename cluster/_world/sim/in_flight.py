@@ -1,7 +1,5 @@
 """Adds up the messages that the simulated network holds. It searches for them, so that sending one costs nothing."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any

@@ -8,8 +8,6 @@ original had it at the next input. Say that a worker's power cut is left out at 
 at 60 s. The members then draw the same timeouts as in the original. `placements.py` does that for the nodes of pods.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import deque
 from collections.abc import Callable, Container, Mapping

@@ -1,7 +1,5 @@
 """Writes to a simulated disk that leave a run's digest as it is: they take no time and draw no random number."""
 
-from __future__ import annotations
-
 from cluster._world.host import Disk
 from cluster._world.sim.disk import SimDisk, SimFile
 

@@ -4,8 +4,6 @@ If no callback is ready, time jumps to the next timer; without any timer it rais
 works (sleep, timeout, Queue, TaskGroup, create_task) but executors, threads and sockets.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import sys
@@ -336,7 +334,7 @@ class SimLoop(asyncio.AbstractEventLoop):
                     _run_in(handle.context, handle.callback, args[0])
                 else:
                     _run_in(handle.context, handle.callback, *args)
-            except (SystemExit, KeyboardInterrupt, Deadlock, Livelock):
+            except SystemExit, KeyboardInterrupt, Deadlock, Livelock:
                 raise
             except BaseException as error:
                 self.fail(error)

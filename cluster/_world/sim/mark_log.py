@@ -1,7 +1,5 @@
 """Keeps the marks of one simulated run: the rare states that its components have reached."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from cluster._world.host import Address

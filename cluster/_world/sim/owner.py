@@ -1,7 +1,5 @@
 """The owner of callbacks, tasks and timers: one boot of a host. The loop drops the callbacks of a dead owner."""
 
-from __future__ import annotations
-
 from contextvars import ContextVar
 from typing import Any, Final
 

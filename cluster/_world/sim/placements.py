@@ -6,8 +6,6 @@ original, or if that node is among the best. Where other nodes fit, as after a c
 anew.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """A simulated host's disk for a look from outside, which meets no fault and changes nothing."""
 
-from __future__ import annotations
-
 from cluster._world.sim.disk import DiskState, SimDisk
 from cluster._world.unwritten_disk import IgnoresWrites
 

@@ -10,8 +10,6 @@ or reads that Lease, and the lone master does not retry its watches. The apiserv
 checks have had the result that fits their side. The healing lets all go on in their old phases.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import Context, copy_context

@@ -7,8 +7,6 @@ Musuvathi, Nagarakatti; ASPLOS 2010) and its form for messages (Ozkan, Majumdar,
 among the first `length` messages, the link of the message falls below all others.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Protocol
 

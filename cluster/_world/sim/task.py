@@ -1,7 +1,5 @@
 """The tasks of the simulated loop: they have an owner, and an order that every run repeats."""
 
-from __future__ import annotations
-
 import asyncio
 from operator import attrgetter
 from typing import Any

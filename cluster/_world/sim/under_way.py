@@ -1,7 +1,5 @@
 """Finds the messages between hosts that are under way, and knows the names that choices have for them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import partial
 from heapq import heapify

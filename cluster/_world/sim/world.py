@@ -8,8 +8,6 @@ the tasks of killed hosts are kept. Long runs release them now and then, when th
         print(world.digest())
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from asyncio import _enter_task, _leave_task, _register_task, _set_running_loop

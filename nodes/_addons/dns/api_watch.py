@@ -1,7 +1,5 @@
 """Follows one kind from inside a pod: over HTTPS, with its service account. Faults reach it as they reach any pod."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

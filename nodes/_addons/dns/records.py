@@ -4,8 +4,6 @@ those of clusterset.local, from the Services that a member of a federation has i
 Names are in lower case and end with a dot.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Address, IPv6Address, ip_address

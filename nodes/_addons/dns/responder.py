@@ -1,7 +1,5 @@
 """From the bytes of a query to those of its answer."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -60,7 +58,7 @@ class Responder:
         try:
             query = from_wire(wire[:LARGEST_UDP])
             (question,) = query.question
-        except (DNSException, ValueError):
+        except DNSException, ValueError:
             return wire[:2] + (flags.QR | rcode.FORMERR).to_bytes(2) + bytes(8)
         response = make_response(query, recursion_available=True, our_payload=LARGEST_UDP, pad=0)
         limit = LARGEST_TCP if tcp else min(max(query.payload, PLAIN_UDP), LARGEST_UDP)

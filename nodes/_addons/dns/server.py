@@ -1,7 +1,5 @@
 """Serves the responder's answers over UDP and TCP, and asks upstream servers for names outside of the cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Chooses the certificate of a TLS connection by the name that the client asks for."""
 
-from __future__ import annotations
-
 import ssl
 from base64 import b64decode
 from datetime import UTC, datetime

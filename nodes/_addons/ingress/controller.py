@@ -3,8 +3,6 @@
 There is no leader. All pods compute the same statuses and Services, and a write names the version that it changes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 from contextlib import suppress

@@ -3,8 +3,6 @@
 The pods have no leader, so each derives the same Services and the same ports from the Gateways alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from zlib import crc32

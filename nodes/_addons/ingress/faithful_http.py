@@ -1,7 +1,5 @@
 """Changes aiohttp for a proxy, which must pass on what it got, and only as often as it was asked to."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import aiohttp

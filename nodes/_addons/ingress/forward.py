@@ -1,7 +1,5 @@
 """Answers one request: by a redirect, an error that says why, or a pod of the rule's backend."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Turns Gateways and their routes into rules, Services and the conditions that say what is served and why not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -247,7 +245,7 @@ class _Builder:
             labels = meta.labels_of(self._objects["Namespace"].get(namespace, {"metadata": {}}))
             try:
                 return from_label_selector(namespaces.get("selector")).matches(labels)
-            except (ValueError, StatusError):  # the definitions do not check a selector's operator
+            except ValueError, StatusError:  # the definitions do not check a selector's operator
                 return False
         return namespaces.get("from") == "All" or namespace == listener.namespace
 

@@ -1,7 +1,5 @@
 """Turns the rules of an HTTPRoute into the controller's rules, and refuses what the controller cannot do."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

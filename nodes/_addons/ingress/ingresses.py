@@ -1,7 +1,5 @@
 """Turns Ingresses into rules, as ingress-nginx reads them. An annotation that has no effect becomes a problem."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -5,8 +5,6 @@ Without regular expressions, an exact path wins, and otherwise the longest prefi
 only. They are tried from the longest to the shortest, and the first that matches wins.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Brings a request's path into the forms that rules are matched against, and rewrites a path as nginx does."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from string import punctuation

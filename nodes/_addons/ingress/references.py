@@ -1,7 +1,5 @@
 """Resolves the references of Gateways and routes to Secrets and Services, under the ReferenceGrants."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from functools import lru_cache
 
@@ -77,5 +75,5 @@ def _is_key_pair(certificate: str, key: str) -> bool:
     try:
         public = x509.load_pem_x509_certificate(b64decode(certificate)).public_key()
         return bool(load_pem_private_key(b64decode(key), None).public_key() == public)
-    except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion):
+    except ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion:
         return False

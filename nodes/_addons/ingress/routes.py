@@ -1,7 +1,5 @@
 """The rules that Ingresses and HTTPRoutes both become, and the choice of one for a request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from random import Random

@@ -1,7 +1,5 @@
 """What one pod of the controller knows: objects, the routes that follow from them, and the endpoints of backends."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from cluster._base.address_plan import is_in_cluster

@@ -1,7 +1,5 @@
 """Measures the node's pods at each interval, keeps the node's conditions, and evicts."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

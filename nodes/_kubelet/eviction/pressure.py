@@ -1,7 +1,5 @@
 """Follows a node's thresholds from one measurement to the next, and derives its conditions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

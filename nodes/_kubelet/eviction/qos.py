@@ -1,7 +1,5 @@
 """Says what a pod's quality of service and its priority mean on a node that runs short."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from cluster._kubernetes.api import quantity, views

@@ -1,7 +1,5 @@
 """Chooses the pods to evict, and words their status as Kubernetes does."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ tokens and permissions.
 Its answers are kept for a kubelet's default times, so scrapes outlast a short loss of the masters, but not a long one.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field
 from hashlib import sha256

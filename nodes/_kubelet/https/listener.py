@@ -4,8 +4,6 @@ The event loop of a packed kubelet has no sockets. Its connections therefore liv
 is answered on the kubelet's own, so that a paused kubelet answers nothing and a killed one closes its port.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

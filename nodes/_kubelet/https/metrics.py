@@ -3,8 +3,6 @@
 Import this module only to answer a scrape: it loads prometheus_client, which most kubelets never need.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Answers the requests on a kubelet's port from what the kubelet itself knows."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ A sample falls when a process of `exec` or a whole container ends. Prometheus wo
 and show all the remaining time as a burst.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Serves the log of a master's program as that of its static pod."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 

@@ -1,7 +1,5 @@
 """The mirror pods of a master's programs, with the requests and probes that kubeadm 1.34 gives their static pods."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import NamedTuple

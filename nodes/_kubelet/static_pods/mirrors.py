@@ -1,7 +1,5 @@
 """Finds the programs of a master, and keeps a mirror pod of each. Deleting a mirror pod does nothing to its program."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from functools import partial

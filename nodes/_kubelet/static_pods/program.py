@@ -5,8 +5,6 @@ kubelet starts it again at once, then after 10 s, then after 20 s, and so on up 
 during such a wait, the API stays away until the wait is over. A program that a fault holds down is never started.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -15,8 +15,6 @@
 A proxy or the interceptor has the supervisor start it whenever none runs. It is no target of faults.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

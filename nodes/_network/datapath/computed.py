@@ -3,8 +3,6 @@
 A client is looked at again only when its Service's rule, one of its pods, a policy or the faults have changed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence

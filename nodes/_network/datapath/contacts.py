@@ -1,7 +1,5 @@
 """Remembers the ways that connections took, so that a run can tell which pods belong to an application."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 MAX_WAYS = 50_000

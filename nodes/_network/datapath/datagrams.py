@@ -1,7 +1,5 @@
 """Relays UDP and pings. A client's socket keeps its endpoint for as long as it sends and that stays in the Service."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from dataclasses import dataclass

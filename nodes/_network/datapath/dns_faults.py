@@ -1,7 +1,5 @@
 """Answers a pod's DNS query in place of its name server, where a fault says so."""
 
-from __future__ import annotations
-
 from ipaddress import ip_network
 
 from cluster._base.address_plan import AddressPlan
@@ -23,7 +21,7 @@ def wrong_answer(data: bytes, route: Route, router: Router, faults: TrafficFault
     try:
         query = message.from_wire(data)
         answer, question = message.make_response(query, recursion_available=True), query.question[0]
-    except (exception.DNSException, IndexError, ValueError):
+    except exception.DNSException, IndexError, ValueError:
         return None
     name = question.name.to_text(omit_final_dot=True).lower()
     rule = next((rule for rule in rules if faults.draws(rule, route, rule.matches_kind(name))), None)

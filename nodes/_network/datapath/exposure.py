@@ -1,7 +1,5 @@
 """Decides which port of the cluster gets a port of the user's machine, and knows why the others have none."""
 
-from __future__ import annotations
-
 import errno
 import socket
 from collections.abc import Mapping

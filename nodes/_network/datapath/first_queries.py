@@ -4,8 +4,6 @@ A refused query fails at once, so the first pod that a person starts would not f
 here spares `up` the wait for kube-dns. Once a node has had a way, its queries meet whatever happens to kube-dns.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -5,8 +5,6 @@ begin in the middle of a connection, and the connection may not be HTTP at all. 
 begins with a request line, and again after anything that cannot be read.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -26,7 +24,7 @@ _REQUEST = re.compile(rb"[A-Z]{3,20} [!-~]+ HTTP/1\.[01]\r\n")
 _RESPONSE = re.compile(rb"HTTP/1\.[01] [1-5]\d\d[ \r]")
 _CHUNKED, _TO_THE_END = -1, -2
 
-_Reading = Generator[None, None, None]
+_Reading = Generator[None]
 
 
 class Aborted(Exception):
@@ -262,7 +260,7 @@ def _with_body(head: _Head, body: bytes, rules: Sequence[HttpFault]) -> bytes:
         if rule.merge:
             try:
                 merged = merge(json.loads(body), json.loads(rule.merge))
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 merged = merge({}, json.loads(rule.merge))
             body = json.dumps(merged).encode()
         if rule.body is not None or rule.merge:

@@ -4,8 +4,6 @@ A Service is served at its own port, so that any program of this machine reaches
 to it is a free port of its address, which only intercepted programs learn.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable
 from dataclasses import dataclass, field

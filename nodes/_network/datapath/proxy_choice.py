@@ -5,8 +5,6 @@ with the client beside worker-0. The control plane soon takes the pods of worker
 proxy of worker-2 hears of that. The client keeps the old endpoints of its side, and so keeps getting answers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

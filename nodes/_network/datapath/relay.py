@@ -1,7 +1,5 @@
 """Carries the bytes of one TCP connection between the client's socket and the server's."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import select

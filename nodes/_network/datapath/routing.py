@@ -4,8 +4,6 @@ Each node decides by what its own proxy has last programmed. In a federation, ma
 names here (cluster/_base/cluster_names.py), and a node's policies those of its own cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address, ip_network

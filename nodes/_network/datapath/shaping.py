@@ -4,8 +4,6 @@ Rules act on segments as they do on messages of the bus. TCP hides a lost segmen
 more follow it (fast retransmit), else 200 ms, doubled at each further loss. There is no congestion window.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Computes which share of a client's requests has which outcome, from the states of its endpoints over time."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence

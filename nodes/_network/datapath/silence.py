@@ -4,8 +4,6 @@ A *deaf* socket discards all that arrives, so it acknowledges nothing. The progr
 kernel's retransmissions, keepalives and TCP_USER_TIMEOUT. A *mute* socket hears, but nothing that it sends arrives.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

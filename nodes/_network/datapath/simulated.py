@@ -5,8 +5,6 @@ socket, this one reads from the journal, which no fault touches either: each pro
 containers that run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence

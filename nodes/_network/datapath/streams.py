@@ -5,8 +5,6 @@ accepted by the kernel first: a refusal reaches it as a reset, and a hang as sil
 `private/handshakes.py` takes the same steps for each SYN that it sees.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

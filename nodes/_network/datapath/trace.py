@@ -1,7 +1,5 @@
 """The way that a new connection would take now, hop by hop. It changes no count and no scheduler."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, field
 from itertools import pairwise
 from typing import Any

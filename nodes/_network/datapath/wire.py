@@ -3,8 +3,6 @@
 This is how it is on the pod network `loopback`. `private/wire.py` has the other kind.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 from collections.abc import Callable

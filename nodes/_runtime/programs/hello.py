@@ -1,7 +1,5 @@
 """The program of the image hello-world: prints a message and ends."""
 
-from __future__ import annotations
-
 import os
 
 

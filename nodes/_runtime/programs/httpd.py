@@ -1,7 +1,5 @@
 """The program of the image httpd: the server of `nginx.py`, with Apache's folder of documents."""
 
-from __future__ import annotations
-
 from html import escape
 from pathlib import Path
 from urllib.parse import quote

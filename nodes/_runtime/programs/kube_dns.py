@@ -3,8 +3,6 @@
 DNS_UPSTREAM: IP[:PORT],... of servers for names outside of the cluster. DNS_LOG=1 prints each query.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

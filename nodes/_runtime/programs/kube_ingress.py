@@ -1,7 +1,5 @@
 """The program of the image kube-ingress (nodes/_addons/ingress)."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The pod's address, and the one on which a program listens."""
 
-from __future__ import annotations
-
 import os
 
 from cluster._base.address_plan import is_private

@@ -1,7 +1,5 @@
 """How a built-in program finds what the real image would read, and refuses what it cannot do as that image does."""
 
-from __future__ import annotations
-
 import functools
 import os
 import sys

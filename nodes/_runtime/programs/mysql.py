@@ -5,8 +5,6 @@ MYSQL_ALLOW_EMPTY_PASSWORD and MYSQL_RANDOM_ROOT_PASSWORD; all also with MARIADB
 first start.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 import re

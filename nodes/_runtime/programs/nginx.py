@@ -4,8 +4,6 @@ It serves /usr/share/nginx/html if a volume or the image has it, or else a page 
 does not start with a configuration file, a start script or an option that the real image would follow.
 """
 
-from __future__ import annotations
-
 import mimetypes
 import os
 import sys

@@ -1,7 +1,5 @@
 """The command nslookup [-type=TYPE] [-timeout=SECONDS] NAME [SERVER], with the pod's name server and search path."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

@@ -1,7 +1,5 @@
 """Runs for images without a program: prints a message and waits until it is stopped."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from typing import NoReturn

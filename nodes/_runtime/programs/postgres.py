@@ -4,8 +4,6 @@ It reads POSTGRES_USER, POSTGRES_PASSWORD and POSTGRES_DB (each also with _FILE)
 PGDATA and PGPORT. `sql_folder.py` has the first start.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 import re

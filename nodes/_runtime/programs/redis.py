@@ -4,8 +4,6 @@ The methods `_do_NAME` of `Space` are its commands, besides AUTH, MULTI, EXEC, D
 error that points to the real image. `redis_options.py` has the options, and `redis_file.py` the persistence.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import hmac
@@ -434,7 +432,7 @@ async def _converse(connection: _Connection, reader: asyncio.StreamReader, write
             await writer.drain()
             if words[0].upper() == b"QUIT":
                 return
-    except (asyncio.IncompleteReadError, asyncio.LimitOverrunError, ConnectionError, asyncio.CancelledError):
+    except asyncio.IncompleteReadError, asyncio.LimitOverrunError, ConnectionError, asyncio.CancelledError:
         return
     finally:
         writer.close()

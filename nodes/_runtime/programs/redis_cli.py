@@ -3,8 +3,6 @@
 Without a command it reads commands from its input. Replies are printed as the real one prints them without a terminal.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

@@ -4,8 +4,6 @@ The file is a msgpack map with its version, and then a series of lists of entrie
 `appendonly` each command or transaction adds a list, so a torn end loses whole transactions only.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator
@@ -50,7 +48,7 @@ class KeyFile:
                             require_format("redis", part[FIELD], FORMAT, self._path)
                         else:
                             yield from ((key, value, expires) for key, value, expires in part)
-                except (ValueError, TypeError, KeyError):
+                except ValueError, TypeError, KeyError:
                     raise StartError(f"{self._path} is damaged; remove it to start without its keys") from None
 
     def save(self, entries: list[Entry]) -> None:

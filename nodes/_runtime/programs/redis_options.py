@@ -1,7 +1,5 @@
 """The options of the built-in redis, from a configuration file and from the command line."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What the built-in servers share: a thread for each connection to a port of the pod, until SIGTERM."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

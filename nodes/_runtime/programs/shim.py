@@ -8,8 +8,6 @@ FOLDER/console is a socket for input, with frames of one letter, four bytes of l
 input), r (size of the terminal: two numbers of two bytes).
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import pty

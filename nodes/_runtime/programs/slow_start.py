@@ -1,7 +1,5 @@
 """Runs a built-in program after the start time of its image. argv: SECONDS MODULE:FUNCTION ARGV..."""
 
-from __future__ import annotations
-
 import pkgutil
 import time
 

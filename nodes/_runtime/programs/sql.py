@@ -4,8 +4,6 @@ One transaction writes at a time. At READ COMMITTED it takes SQLite's write lock
 that see the newest data. At higher levels it reads a snapshot, and a write fails if another has committed since.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sqlite3

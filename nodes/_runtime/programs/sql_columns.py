@@ -3,8 +3,6 @@
 By itself SQLite takes any value for any column, and NULL for a primary key.
 """
 
-from __future__ import annotations
-
 import re
 
 from nodes._runtime.programs.sql_counters import INTEGER, counts, definitions, split

@@ -1,7 +1,5 @@
 """Turns `serial` and `AUTO_INCREMENT` columns into SQLite's counter. SQLite would accept them and store NULL."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 As in the real images, later starts ignore the variables and scripts of the first, because the folder has the result.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil
@@ -61,7 +59,7 @@ def open_folder(product: Product, folder: str, setup: Setup) -> tuple[Databases,
     try:
         kept = json.loads((place / ACCOUNTS).read_text())
         return databases, Setup(kept["database"], kept["passwords"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise StartError(f"{folder}/{ACCOUNTS} is damaged; remove it to take the accounts from the variables") from None
 
 

@@ -3,8 +3,6 @@
 SQLite accepts much that means something else to it: the date 2024-01-05 plus one is 2025, and TRUE is the number 1.
 """
 
-from __future__ import annotations
-
 import re
 import sqlite3
 from collections.abc import Iterable, Iterator, Mapping

@@ -6,8 +6,6 @@
 /healthz     costs nothing, and like /metrics is not counted
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

@@ -5,8 +5,6 @@ request: END_STREAM was never sent, the stream was refused, or its number is abo
 8.7).
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -3,8 +3,6 @@
 Revisions are those of etcd. The members are called `etcd-0`, `etcd-1`, ... in the order of their URLs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@ Each interval one apiserver compacts to the revision of the interval before. The
 whose compare-and-set of its version succeeds does the work. A failed round is not repeated; the next one does it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Parse the addresses of etcd's members as given on the command line. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit

@@ -4,8 +4,6 @@ etcd's errors are recognized by their text, as in its Go client (etcd: api/v3rpc
 code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from urllib.parse import unquote
 

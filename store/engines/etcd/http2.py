@@ -4,8 +4,6 @@ Pure: `receive` takes bytes from the server and returns events, `outgoing` retur
 gRPC needs: no server push, no priorities, uncompressed request headers; `hpack` decodes response headers.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Messages are defined in `messages`. Callers have to ignore field numbers that they do not know.
 """
 
-from __future__ import annotations
-
 from cluster._base.errors import StatusError
 from cluster._base.protobuf import message_field as message_field
 from cluster._base.protobuf import varint as varint

@@ -5,8 +5,6 @@ or Dropped as soon as etcd is in a later term than when the write was sent: the 
 were on their way to the old one, and etcd does not tell the client.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 

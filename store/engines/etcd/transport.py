@@ -5,8 +5,6 @@ expired token is repeated with a new token. During a partition, connections to m
 no new ones are opened.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

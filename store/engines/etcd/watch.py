@@ -5,8 +5,6 @@ have not been sent yet (etcd-io/etcd#15220). A watch with progress watches all k
 range become empty batches with their revision.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from types import TracebackType

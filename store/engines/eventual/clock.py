@@ -5,8 +5,6 @@ Timestamps too far in the future are refused. Otherwise one machine with a wrong
 years.
 """
 
-from __future__ import annotations
-
 from store.engines.eventual.values import ZERO, Stamp
 
 MICROSECONDS = 1_000_000

@@ -1,7 +1,5 @@
 """Configuration of a replica of the engine `eventual`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.errors import UsageError

@@ -3,8 +3,6 @@
 The formats are those of store/wal and store/snapshot. After an OSError from the disk the replica has to stop.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 
@@ -109,7 +107,7 @@ def read_hints(disk: Disk, peer: str) -> list[bytes] | None:
     try:
         _, state = decode_snapshot(name, disk.read(name))
         keys = unpack(state)
-    except (SnapshotError, WireError):
+    except SnapshotError, WireError:
         return None
     return keys if type(keys) is list and all(type(key) is bytes for key in keys) else None
 

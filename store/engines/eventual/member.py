@@ -6,8 +6,6 @@ and its revision, dot and timestamp would be used again for another one. `replic
 and `replication` handle clients and peers.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar

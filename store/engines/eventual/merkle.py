@@ -9,8 +9,6 @@ has digest 0.
     nodes, want, give = tree.compare(replies)      on this replica: the nodes to compare next, and the differing keys
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from hashlib import blake2b
 from typing import NamedTuple

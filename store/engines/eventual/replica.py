@@ -10,8 +10,6 @@ matching by accident. Each is higher than all revisions that the replica knows o
 replicas close.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence

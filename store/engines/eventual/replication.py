@@ -12,8 +12,6 @@ replies]; eventual.want [revision, keys] -> [revision, records]; eventual.settle
 `settled` and `names` are tombstones that all replicas have had, as (key, timestamp).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from functools import partial

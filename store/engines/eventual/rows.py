@@ -3,8 +3,6 @@
 Every field of a row from another replica is checked: StatusError BadRequest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from hashlib import blake2b
 from typing import Any, NamedTuple

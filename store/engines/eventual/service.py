@@ -4,8 +4,6 @@ All reads, also linearizable ones, return the local state, which may be old. `st
 As there is no leader, the term in a write is ignored.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING

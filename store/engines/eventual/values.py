@@ -8,8 +8,6 @@ The write with the later timestamp wins (last writer wins). Version vectors tell
 overwritten; if neither is, they are concurrent, and the loser is reported as a conflict.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """Configuration of a member of the engine `raftos`. The defaults are those of the package."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.errors import UsageError

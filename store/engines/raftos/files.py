@@ -8,8 +8,6 @@ when the new one is durable. After a restart the newest generation counts, which
 power failure.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 from types import TracebackType

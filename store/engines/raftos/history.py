@@ -4,8 +4,6 @@ After a restart raftos applies its whole log again, so the history becomes compl
 leader what is committed.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 

@@ -9,8 +9,6 @@ store/_raftos/package.py replaces in every copy, these are replaced here:
     storage.open, storage.os   the disk of the host
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Callable, Mapping
 from types import SimpleNamespace

@@ -4,8 +4,6 @@ Exceptions of raftos are recorded in the journal, and the node goes on, as it wo
 Only a failed disk ends the member.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager

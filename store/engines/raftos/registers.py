@@ -8,8 +8,6 @@ A byte 0x0A in a record breaks the log of raftos, so bytes are stored as latin-1
 number, version 10 would be such a byte. What still breaks it: a line feed in a value, and texts of 266 or 2,570 bytes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ Writes use `execute_command` of raftos. They are neither queued nor retried here
 behaves. The term in a write is ignored.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from dataclasses import dataclass

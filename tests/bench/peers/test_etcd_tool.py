@@ -1,7 +1,5 @@
 """etcd's load tool: its arguments, and what is read from its output."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

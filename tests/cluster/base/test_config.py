@@ -1,7 +1,5 @@
 """Configuration is a value: unknown keys, wrong types and impossible values are refused by name and place."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._base.config import PROFILES, ClusterSpec, Timing, parse, stored_spec

@@ -1,7 +1,5 @@
 """Durations and shares, as files and command lines have them."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """On which machines the members of the store are, by default and after they were changed."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 
 import pytest

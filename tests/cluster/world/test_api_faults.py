@@ -1,7 +1,5 @@
 """API faults: which requests and events they affect, how often, and what they count."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Disk faults: which syncs they affect, how often, and how they change the data."""
 
-from __future__ import annotations
-
 import errno
 from random import Random
 

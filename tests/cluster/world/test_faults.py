@@ -1,7 +1,5 @@
 """Rules: which messages they match, what they do to them, and how they combine."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Journals: digests, files whose end was cut off, merging by Lamport time."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

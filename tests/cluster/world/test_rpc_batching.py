@@ -1,7 +1,5 @@
 """Requests of one turn are one message, and their answers too; a lost, late or malformed one affects no other."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

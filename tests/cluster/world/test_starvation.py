@@ -1,7 +1,5 @@
 """When the machine counts as too busy, and what is noted of it."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._world.starvation import Period, Starvation

@@ -1,7 +1,5 @@
 """`down --wipe` leaves nothing, or says what it left; and it touches nothing outside the cluster's folder."""
 
-from __future__ import annotations
-
 import errno
 import os
 import tempfile

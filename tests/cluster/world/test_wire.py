@@ -1,7 +1,5 @@
 """A frame is an envelope or a WireError, whatever the bytes are."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -78,7 +78,7 @@ class OverHttps:
                 if answer.is_success:
                     async for line in answer.aiter_lines():
                         on_event(json.loads(line))
-        except (httpx.TransportError, OSError, json.JSONDecodeError):
+        except httpx.TransportError, OSError, json.JSONDecodeError:
             return
 
 

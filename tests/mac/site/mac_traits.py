@@ -175,7 +175,7 @@ def proc_pid_rusage(pid, flavor, usage):
     try:
         with open(f"/proc/{pid}/schedstat", "rb", buffering=0) as statistics:
             ran, waited, _ = map(int, statistics.read(99).split())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return -1
     numerator, denominator = TICK_NANOSECONDS
     ran, waited = ran * denominator // numerator, waited * denominator // numerator

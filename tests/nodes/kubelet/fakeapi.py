@@ -1,8 +1,6 @@
 """A tiny apiserver in the simulated world, with the verbs that a kubelet needs: objects in a dict, and watches. It does
 not validate or default."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import Any

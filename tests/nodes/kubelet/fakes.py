@@ -1,7 +1,5 @@
 """Builders of pods, and a simulation of a pod worker that runs `podstate` through time."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

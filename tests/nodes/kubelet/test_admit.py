@@ -1,7 +1,5 @@
 """Admission: sums of requests, and the messages for pods that do not fit."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

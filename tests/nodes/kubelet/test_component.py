@@ -1,7 +1,5 @@
 """The whole kubelet with the simulated runtime, against a tiny apiserver, in the simulated world."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Environment and volumes: order, references, expansion, and missing objects."""
 
-from __future__ import annotations
-
 import base64
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The Node object: what the kubelet owns in it, and what counts as a change."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cluster._base.config import Timing

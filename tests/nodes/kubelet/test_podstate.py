@@ -1,7 +1,5 @@
 """A pod's life by Kubernetes' documentation, and properties over random lives."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A pod's status, beyond what the tests of the state machine check."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

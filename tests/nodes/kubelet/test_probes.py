@@ -1,7 +1,5 @@
 """Probes: thresholds against a simple model that counts over all results, and when the next one is due."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The address plan, and the pool of one node."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Network
 
 import pytest

@@ -1,7 +1,5 @@
 """Services and slices for the proxy's tests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

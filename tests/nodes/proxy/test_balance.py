@@ -1,7 +1,5 @@
 """Choosing endpoints."""
 
-from __future__ import annotations
-
 from collections import Counter
 from random import Random
 

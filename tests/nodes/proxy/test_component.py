@@ -1,7 +1,5 @@
 """kube-proxy with a real apiserver, in the simulated world: only the table."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

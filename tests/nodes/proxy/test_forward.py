@@ -1,7 +1,5 @@
 """Forwarding over real sockets on loopback. No test waits for a time: each step waits for its own event."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping

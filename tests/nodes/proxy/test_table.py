@@ -1,7 +1,5 @@
 """Rules from Services and slices: tables of cases, and a simple model that computes everything each time."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given, settings

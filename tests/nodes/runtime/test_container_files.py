@@ -1,7 +1,5 @@
 """A container's folder, paths that lead out of it, and the tail of its log."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

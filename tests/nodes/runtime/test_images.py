@@ -1,7 +1,5 @@
 """Which program runs for which image and command."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes._runtime.images import BUILTINS, PLACEHOLDER, program

@@ -1,7 +1,5 @@
 """When lines were written, from records of the log's size; and reading such a log."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

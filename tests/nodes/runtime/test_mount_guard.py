@@ -1,7 +1,5 @@
 """A container that would take a folder of the machine for its volume does not start."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 

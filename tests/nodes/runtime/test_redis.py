@@ -1,7 +1,5 @@
 """The program for redis: commands on a clock of the test, and the protocol."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """The behaviour of simulated containers: by image and incarnation, how they end, and their logs."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -48,7 +48,7 @@ def follow(path):
                     caches[path][meta["name"]] = event["object"]
                     if path == POOLS:
                         work.put(event["object"])
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             pass
 
 

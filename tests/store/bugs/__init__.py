@@ -4,8 +4,6 @@ Nothing in the product knows of this. A bug puts another function in the place o
 story runs. Those of the raft core are in tests/store/raft/bugs.py, those of the parts around it in store.py here.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from store.duties import Duties

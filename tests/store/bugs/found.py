@@ -5,8 +5,6 @@ A seed goes stale when the store sends its messages in another order, or when th
 other seeds whose plans have what it needs. `python -m tests.store.proof --bugs` finds new ones.
 """
 
-from __future__ import annotations
-
 FOUND: dict[str, tuple[str, int, str]] = {
     "vote-twice": ("one leader per term", 44, "ambush-rivals"),
     "vote-before-sync": ("one leader per term", 26, "ambush-rivals"),

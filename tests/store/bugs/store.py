@@ -3,8 +3,6 @@
 Must not contain correct code. As in tests/store/raft/bugs.py, `install` is given pytest's MonkeyPatch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any

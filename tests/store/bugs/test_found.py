@@ -1,7 +1,5 @@
 """Every planted bug is found again, by its recorded seed or by one of some more."""
 
-from __future__ import annotations
-
 from itertools import chain, count, islice
 
 import pytest

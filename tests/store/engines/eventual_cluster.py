@@ -3,8 +3,6 @@
 All of it follows from the seed. `Tale.problems` says what must not be.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, field

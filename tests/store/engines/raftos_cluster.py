@@ -3,8 +3,6 @@
 `Tale(seed, nemesis).run()` is one whole run; what it found is in its fields. All of it follows from the seed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Each member is the engine's own `RaftosMember` (so the published package with wh
 simulated world. Time stands still but for a moment per delivery, so no timer of raftos fires by itself.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

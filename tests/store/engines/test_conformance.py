@@ -4,8 +4,6 @@ docs/course/cap.md has the table of promises; each engine's `promises` (store/en
 here. A test names those that it needs: it must fail for an engine that does not make them all.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import tempfile

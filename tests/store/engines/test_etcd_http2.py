@@ -1,7 +1,5 @@
 """The HTTP/2 connection against a server made of bytes: framing, windows, and what ends streams."""
 
-from __future__ import annotations
-
 import pytest
 from hpack import Encoder
 from hypothesis import given

@@ -1,7 +1,5 @@
 """etcd's messages as bytes, its errors as ours, and the words that name its members: all without a server."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

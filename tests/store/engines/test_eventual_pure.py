@@ -1,7 +1,5 @@
 """The pure parts of the engine `eventual`: time, vectors, trees, and replicas against a brute-force model."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import reduce

@@ -1,7 +1,5 @@
 """Replicas of the engine `eventual` in the simulator: what they promise when machines die and clocks err."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

@@ -1,8 +1,6 @@
 """The engine `raftos` in the simulator: what it does keep, and which promises of a store the published raftos 0.2.6
 breaks. Those tests are named for the promise and assert that it is broken (docs/course/cap.md has the list)."""
 
-from __future__ import annotations
-
 import asyncio
 from statistics import median
 

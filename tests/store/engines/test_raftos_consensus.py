@@ -4,8 +4,6 @@ Each test is named for the promise and asserts that it is broken: should a relea
 and docs/course/cap.md must change.
 """
 
-from __future__ import annotations
-
 from tests.store.engines.raftos_messages import Desk, on_desk
 
 

@@ -1,8 +1,6 @@
 """What the published raftos 0.2.6 does with its files: promises of durability that it breaks, on its own `Log` and
 `FileDict`, over the simulated disk. Named for the promise, asserting that it is broken (docs/course/cap.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

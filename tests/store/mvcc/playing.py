@@ -1,7 +1,5 @@
 """Carries steps of `strategies` out on a key space and on its twin, which must agree on every answer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

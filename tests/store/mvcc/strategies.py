@@ -1,7 +1,5 @@
 """Random transactions over few keys, so that they meet."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

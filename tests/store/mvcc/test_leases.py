@@ -1,7 +1,5 @@
 """Leases: what all members know of them, and the leader's clock (etcd: lease/lessor.go)."""
 
-from __future__ import annotations
-
 from math import inf
 from random import Random
 

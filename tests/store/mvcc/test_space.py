@@ -1,7 +1,5 @@
 """The key space against its stupid twin, and etcd's rules one by one."""
 
-from __future__ import annotations
-
 from functools import partial
 from random import Random
 from typing import Any

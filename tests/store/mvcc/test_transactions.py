@@ -1,7 +1,5 @@
 """Transactions, one of etcd's sentences after the other (api/etcdserverpb/rpc.proto, server/etcdserver/apply)."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

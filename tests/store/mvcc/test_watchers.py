@@ -1,7 +1,5 @@
 """Watches: each event once, in order, whoever is late; cancelled when what is owed is gone."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given, settings

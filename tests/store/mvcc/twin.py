@@ -1,7 +1,5 @@
 """A second, stupid key space: one whole dict per revision, everything worked out anew. The judge of store/mvcc."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 from typing import Any

@@ -7,8 +7,6 @@ The first prints every violation with its seed; the second runs each planted bug
 table. Exit status 1 for a violation, or for a bug that was not found.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """One seed of `capstan hunt store`. `run_seed(seed)` raises a `Violation`, or returns what happened."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from functools import cache

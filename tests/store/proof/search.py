@@ -1,7 +1,5 @@
 """Run random tests with a planted bug until a check finds it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Some random tests of the store. For thousands: `capstan hunt store`, or `python -m tests.store.proof`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import count, islice
 

@@ -5,8 +5,6 @@ Must not contain correct code. `Bug.install` is given pytest's MonkeyPatch or an
 value)`; install before the members are made, undo after.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from math import inf

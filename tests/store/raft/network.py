@@ -3,8 +3,6 @@
 Must not choose what happens next: scripts (test_interaction), sentences (test_paper) and dice (test_fuzz) do.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Every planted bug (bugs.py) is found: by the test of the rule that it breaks, and most also by dice alone."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """News of a commit waits for the next Append, and goes alone when there is none in time; what a compaction keeps."""
 
-from __future__ import annotations
-
 from math import inf
 
 from store.raft.log import Log

@@ -1,7 +1,5 @@
 """Configurations: as data, along the log, and one after the other."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Whose disk it is (the rules of store/raft/__init__.py): a member without its disk is another server."""
 
-from __future__ import annotations
-
 from math import inf
 
 import pytest

@@ -2,8 +2,6 @@
 lost disks, restarts, snapshots, transfers, membership changes, clocks of different speed. Every promise of thesis
 figure 3.2 is checked after every event, and every read against what was chosen when it was asked."""
 
-from __future__ import annotations
-
 import pytest
 
 from store.raft import confchange
@@ -106,7 +104,7 @@ class Fuzz:
                 member.compact()
             elif rng < 0.45:
                 self._lease_read(member)
-        except (NotLeaderError, ChangeRefusedError):
+        except NotLeaderError, ChangeRefusedError:
             pass
 
     def _finish(self, member: Member) -> list[Message]:

@@ -1,7 +1,5 @@
 """Who was held up himself gives the others one more chance before he takes their silence for silence."""
 
-from __future__ import annotations
-
 from store.raft.node import Node, Role
 from tests.store.raft.network import Network
 

@@ -1,7 +1,5 @@
 """Scripts in testdata/: what members say to each other, step by step. `--rewrite` records them anew; read the diff."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from pathlib import Path
 

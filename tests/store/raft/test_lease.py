@@ -1,7 +1,5 @@
 """Lease reads (thesis 6.4.1): what the lease rests on, one test for each step of the argument in leader.py."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The log: what is where, what matches, what is cut, what is durable."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

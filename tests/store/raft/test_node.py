@@ -1,7 +1,5 @@
 """The door: order of calls, deadlines, what is refused; and what the paper has no sentence for."""
 
-from __future__ import annotations
-
 from math import inf
 from random import Random
 from typing import Any

@@ -2,8 +2,6 @@
 
 Chapter 3 is here, with leadership transfer; the later chapters are in test_paper_later.py."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Sentences of Diego Ongaro's thesis after chapter 3: membership, compaction, clients, elections, performance."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The election timeout learns from the delays that a member sees, and from nothing else."""
 
-from __future__ import annotations
-
 from math import inf
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """One follower as the leader sees it."""
 
-from __future__ import annotations
-
 import pytest
 
 from store.raft.progress import Progress, ProgressState

@@ -1,7 +1,5 @@
 """Majorities against a twin that tries every subset."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import pytest

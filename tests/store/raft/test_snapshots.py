@@ -1,7 +1,5 @@
 """Snapshots in chunks (thesis 5.1): flow, loss, restart of either side, damage, and what the log keeps meanwhile."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

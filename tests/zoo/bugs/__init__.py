@@ -1,7 +1,5 @@
 """The planted bugs of every component by name. They belong to the tests and are not installed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from tests.zoo.bug import Bug

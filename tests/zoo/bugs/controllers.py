@@ -1,7 +1,5 @@
 """Planted bugs of the controllers, the leader election and the informers."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

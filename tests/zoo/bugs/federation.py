@@ -1,7 +1,5 @@
 """Planted bugs of a federation's controllers."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Planted bugs of the controllers for Jobs and CronJobs."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Planted bugs of the kubelet."""
 
-from __future__ import annotations
-
 from copy import copy
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Planted bugs of the proxy and its informers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

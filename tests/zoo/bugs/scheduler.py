@@ -1,7 +1,5 @@
 """Planted bugs of the scheduler."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api import meta, views

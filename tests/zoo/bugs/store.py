@@ -1,7 +1,5 @@
 """Some of the store's planted bugs, one or two for each guarantee. tests/store/bugs has all of them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from tests.store.bugs import ALL

@@ -1,7 +1,5 @@
 """Planted bugs by which a timer starts at the wrong moment, or something outlives the leader that it belongs to."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """Planted bugs of the controllers for volumes, and of the kubelet's part."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

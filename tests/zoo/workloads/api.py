@@ -3,8 +3,6 @@
 Every workload goes on until it is cancelled.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from functools import partial

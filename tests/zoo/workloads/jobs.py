@@ -1,7 +1,5 @@
 """Jobs and CronJobs whose pods succeed, fail, are deleted or suspended."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 from typing import Any

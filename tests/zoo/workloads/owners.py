@@ -1,7 +1,5 @@
 """Owners with dependents, namespaces with contents, and ReplicaSets: created, deleted and scaled."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from random import Random

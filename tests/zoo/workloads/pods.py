@@ -1,7 +1,5 @@
 """Pods, Deployments and DaemonSets that are created, changed and deleted."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """StatefulSets and ReplicationControllers that are scaled and updated, and lose pods."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

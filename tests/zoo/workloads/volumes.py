@@ -1,7 +1,5 @@
 """Claims of every class that pods use in turn, deleted in any order with their pods and volumes."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 from typing import Any

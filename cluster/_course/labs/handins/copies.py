@@ -4,8 +4,6 @@ Functions are compared by the shapes of their syntax trees, so their order and t
 that a student was given do not count.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import warnings
@@ -140,7 +138,7 @@ def _shapes_in(text: str) -> Shapes:
     try:
         with warnings.catch_warnings(action="ignore"):
             module = ast.parse(text)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):  # its grade says that it does not import
+    except SyntaxError, ValueError, RecursionError, MemoryError:  # its grade says that it does not import
         return {}
     shapes = (list(_shape(function)) for function in _functions(module))
     return {hashlib.sha256(" ".join(shape).encode()).digest(): len(shape) for shape in shapes}

@@ -1,7 +1,5 @@
 """Divides folders, zips and the exports of Canvas and Moodle into one hand-in for each student."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Packs one file of feedback for each hand-in, under the names by which Canvas and Moodle find its student."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Iterable

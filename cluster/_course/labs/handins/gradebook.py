@@ -3,8 +3,6 @@
 Both want the header in the first row. Moodle reads only UTF-8 with commas, and Canvas reads that too.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

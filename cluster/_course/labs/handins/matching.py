@@ -1,7 +1,5 @@
 """Finds the rows of a roster that a hand-in belongs to, or the rows between which it cannot decide."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

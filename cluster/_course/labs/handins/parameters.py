@@ -1,7 +1,5 @@
 """Finds the parameters that a solution was written for, when no student.yaml names its author."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Sets plain text as a PDF, in a font that every viewer has."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 import unicodedata

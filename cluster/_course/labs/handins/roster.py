@@ -1,7 +1,5 @@
 """Reads the list of a class from a table, such as Canvas's gradebook or Moodle's grading worksheet."""
 
-from __future__ import annotations
-
 import csv
 import io
 import re

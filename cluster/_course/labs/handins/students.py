@@ -1,7 +1,5 @@
 """Decides under which student's name each hand-in of a class is graded, and gathers their grades."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Lists the files of a folder or an archive, and of the archives in them. A file is read only when it is needed."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import os

@@ -1,7 +1,5 @@
 """The folder with what a teacher uploads after grading: the gradebook with the marks, and the students' feedback."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path

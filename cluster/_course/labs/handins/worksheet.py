@@ -7,8 +7,6 @@ Moodle translates every title, but keeps the order of the columns. Those in brac
 A title that we know goes before that order, since a teacher may have moved or deleted columns.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ That code sees only the nodes that the template's selectors and tolerations allo
 Ours adds the figures of the status that the lab leaves out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

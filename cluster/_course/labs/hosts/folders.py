@@ -1,7 +1,5 @@
 """Reads a student's folder for a cluster: which part it replaces, and whether it can start."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

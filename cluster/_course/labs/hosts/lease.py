@@ -1,7 +1,5 @@
 """Leader election in which a student's candidate says when to take the Lease, and how long it leads (lab 9)."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from math import inf

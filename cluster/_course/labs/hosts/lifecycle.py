@@ -4,8 +4,6 @@ The student's clock runs at such a rate that its grace period lasts as long as t
 taints that follow from a node's conditions, the readiness of pods on a lost node, and evictions for other taints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial

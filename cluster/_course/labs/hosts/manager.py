@@ -1,7 +1,5 @@
 """The controller manager with a student's DaemonSet controller (lab 7), or node lifecycle and Lease (lab 9)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -4,8 +4,6 @@
 `StudentNode` gives it the interface of our node, and watches the rules about quorums that only the labs have.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence

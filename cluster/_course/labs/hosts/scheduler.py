@@ -4,8 +4,6 @@ Ours keeps the queue, the Lease, the binds and the volumes. The student's code s
 them. A node that only a rule outside of the lab excludes, such as memory or affinity, has a taint for that one call.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The seam between a host and a student's code: each call passes it, and a mistake stops the host there."""
 
-from __future__ import annotations
-
 import asyncio
 import zlib
 from collections.abc import Callable, Coroutine, Mapping

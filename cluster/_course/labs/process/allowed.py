@@ -1,7 +1,5 @@
 """What a solution may import, and which of its lines are refused before it runs."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The grader's end of a solution's process: start it, ask it, and end it with all that it has started."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re
@@ -102,7 +100,7 @@ class SolutionProcess:
         self.printed = ""
         try:
             outcome, value, printed = decode(self._exchange(encode_frame(encode(request))))
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             raise self._ended(f"answers nonsense, or more than {ANSWER_BYTES >> 20} MiB at once") from None
         self.printed = str(printed)
         if outcome == "ok":

@@ -3,8 +3,6 @@
 They catch mistakes. They are no sandbox: code that wants to get round them can.
 """
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 import faulthandler

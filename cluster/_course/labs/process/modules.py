@@ -1,7 +1,5 @@
 """A solution's files as modules, of which every boot of every host gets a copy of its own."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterator, Mapping, Sequence

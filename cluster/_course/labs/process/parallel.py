@@ -5,8 +5,6 @@ taken in their order, and their CPU time counts against the one limit of the sol
 limit is reached, the grader plays the rest itself, and so meets and reports the trouble as it does without workers.
 """
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import signal
@@ -45,7 +43,7 @@ def become_worker(number: int, jobs: int, leave: Callable[[int, FrameType | None
         os.sched_setaffinity(0, cores[number::jobs] or [cores[number % len(cores)]])
 
 
-def in_order(solution: Solution, work: Callable[[Solution, T], R], items: Sequence[T]) -> Generator[R, None, None]:
+def in_order(solution: Solution, work: Callable[[Solution, T], R], items: Sequence[T]) -> Generator[R]:
     """Yields `work(solution, item)` for each item. Closing the generator ends the workers."""
     jobs = min(solution.jobs, len(items), len(items) * solution.lab.cost // EFFORT_OF_A_WORKER)
     done = 0

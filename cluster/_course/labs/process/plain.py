@@ -1,7 +1,5 @@
 """The plain values of which a student's own messages and commands consist."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgpack

@@ -1,7 +1,5 @@
 """Tells a process that was killed from outside, as by a machine without memory, from one that has crashed."""
 
-from __future__ import annotations
-
 from signal import Signals
 
 from cluster._base.errors import UsageError

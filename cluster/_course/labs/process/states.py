@@ -1,7 +1,5 @@
 """The states of a solution's hosts by number, so that a search can go on from any of them, any number of times."""
 
-from __future__ import annotations
-
 import _thread
 import contextlib
 import io
@@ -113,7 +111,7 @@ class States:
         if not self._cyclic:
             try:
                 return self._pickle(host, fast=True)
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 self._cyclic = True
         return self._pickle(host, fast=False)
 

@@ -1,7 +1,5 @@
 """Ends an endless loop of a solution that runs inside one of the cluster's own processes."""
 
-from __future__ import annotations
-
 import signal
 import threading
 from typing import NoReturn

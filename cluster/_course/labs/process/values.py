@@ -1,7 +1,5 @@
 """Arguments and results between grader and solution: msgpack, checked against the annotations of the called method."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Callable, Sequence
 from dataclasses import fields

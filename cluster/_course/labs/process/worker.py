@@ -4,8 +4,6 @@ An answer is [outcome, value, printed text]. The outcome is "ok", "raised", or "
 It is "exhausted" if the process ends because its CPU time is used up.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import traceback

@@ -1,7 +1,5 @@
 """The fields of a lab.yaml whose trials are scenarios."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Everything here is bounded by runs and messages, so each machine finds the same and explains it alike.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Any other file stays with the teacher, so a hidden trial needs no marks, and nei
 lines import.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache

@@ -4,8 +4,6 @@ A broken invariant ends its run, and the other checks have then seen only a part
 that invariant. It is the same up to there, since a rule only looks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple

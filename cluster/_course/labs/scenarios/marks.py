@@ -1,7 +1,5 @@
 """The marks between which a reference has what its skeleton leaves out."""
 
-from __future__ import annotations
-
 import re
 from difflib import get_close_matches
 

@@ -1,7 +1,5 @@
 """Mounts the files of a trial in the solution's process, and holds its runs to their limits."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Makes a lab from a scenario with own hosts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

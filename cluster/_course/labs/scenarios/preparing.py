@@ -4,8 +4,6 @@ A check is *self-reported* if it judges what the student's hosts show or decide,
 its points only while the trial's other checks have theirs. So does a limit on messages, which silence would meet.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Iterator, Mapping

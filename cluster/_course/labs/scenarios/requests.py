@@ -1,7 +1,5 @@
 """The values that pass between the grader and the solution's process for a trial that is a scenario."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 PAGE, TRACE, SCENARIO = "report.html", "trace.txt", "finding.yaml"

@@ -3,8 +3,6 @@
 A solution can put what it has seen of a trial into the text of an exception, so that text stays out too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Asks the solution's process to run a trial's scenario, and turns its answers into failures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace

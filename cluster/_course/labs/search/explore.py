@@ -4,8 +4,6 @@ The search works on copies of the solution's states, and a copy can differ from 
 when a replay on newly started hosts shows it too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Changes one field of an object, which finds a solution that takes such an event for no news."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from copy import deepcopy

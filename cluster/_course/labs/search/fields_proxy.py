@@ -1,7 +1,5 @@
 """In this sweep of lab 10, one field of a Service or a slice changes alone and back, while clients connect."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from itertools import chain, compress, islice, product
 

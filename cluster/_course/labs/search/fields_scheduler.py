@@ -4,8 +4,6 @@ The pod fits exactly, on the only node. Each case is also played from its change
 that a pod fits, or that it does not.
 """
 
-from __future__ import annotations
-
 from itertools import product
 
 from cluster._course.labs.search.fields import FieldChange, store

@@ -1,7 +1,5 @@
 """Makes rows whose cases each start the solution anew, which is cheap for the controllers of labs 6 to 10."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TypeVar

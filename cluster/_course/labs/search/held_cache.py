@@ -1,7 +1,5 @@
 """The sweep of lab 6: the watch is held at each event and each response is held, also across a new list."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import permutations
 

@@ -1,7 +1,5 @@
 """The sweep of lab 7: each event and write that follows a change is held back while a user makes another change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from itertools import product

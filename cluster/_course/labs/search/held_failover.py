@@ -3,8 +3,6 @@
 The controller of lost nodes has no late messages, since its view is current and its writes take effect at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from itertools import product

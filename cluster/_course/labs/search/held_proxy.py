@@ -3,8 +3,6 @@
 A proxy keeps nothing across a restart, so the start of each order stands for one.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import combinations
 

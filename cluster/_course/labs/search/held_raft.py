@@ -4,8 +4,6 @@ The members' duties judge each step, and in the end all voters must apply one mo
 of this file play one member among scripted peers, which is cheap enough for long times and for many combinations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import product

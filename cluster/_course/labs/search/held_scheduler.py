@@ -4,8 +4,6 @@ A scheduler cannot tell a late message from a late cause, so a case puts the oth
 then on, probes measure after each message what the scheduler takes for free.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import dataclass

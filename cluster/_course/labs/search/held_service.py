@@ -4,8 +4,6 @@ The student designs the messages, so no case looks into one. What a host sends a
 So do the Appends of the same entries, and the replies to them, since a quorum makes up for any one of those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from typing import Any
 

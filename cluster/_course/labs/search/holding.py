@@ -1,7 +1,5 @@
 """Holds back the k-th message of an operation, and later delivers it. Rows of such cases make up a sweep."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 They run on the stand-in for Raft, with the operations, the faults and the judgement of `mixtures`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import product

@@ -1,7 +1,5 @@
 """These cases measure what the servers keep in memory after faults and after moves, on the stand-in for Raft."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import count, cycle, product

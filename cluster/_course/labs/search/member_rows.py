@@ -1,7 +1,5 @@
 """These rows of lab 14 try its rules in each role of a member, also on logs that the student's own leader wrote."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

@@ -5,8 +5,6 @@ operations are answered, a fault catches the next one halfway, more happens whil
 of old messages arrive, and all keys are read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import count

@@ -3,8 +3,6 @@
 A lab describes each of its kinds as a `Kind`. The cases are the same for all, and the lab's usual rules judge them.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Clients and a server as a world of the search. A step is one request, one timer or the arrival of one message."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The sweep of each lab plays these rows, the cheapest first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Protocol

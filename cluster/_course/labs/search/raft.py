@@ -5,8 +5,6 @@ members, and every message that it does not deliver stays in the network: any la
 Each member has a clock of its own that jumps to its deadline, so no rule about time is judged here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain, combinations

@@ -1,7 +1,5 @@
 """In the search, a Raft member is a state that never changes, with the remembered effect of each input on it."""
 
-from __future__ import annotations
-
 import copy
 from collections import deque
 from collections.abc import Hashable

@@ -5,8 +5,6 @@ cases each kind of value is replaced by each other kind while the follower is be
 stand-in for Raft, so each operation has only one right result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import pairwise, product

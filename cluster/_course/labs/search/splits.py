@@ -3,8 +3,6 @@
 They run on the stand-in for Raft. The minority has the old leader, so its servers send a client the wrong way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """A stage is a service on the stand-in for Raft, on which a case costs a small part of one with a real Raft."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

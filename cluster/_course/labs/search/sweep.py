@@ -4,8 +4,6 @@ A step such as `get.0.3` is the case 3 of the row `get` in the way 0. A fourth p
 Each round has other delays, leaders and disks.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import closing

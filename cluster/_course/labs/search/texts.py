@@ -3,8 +3,6 @@
 One client works alone on the stand-in for Raft, so each operation has only one right result.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import cycle
 from typing import Any

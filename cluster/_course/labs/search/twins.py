@@ -1,7 +1,5 @@
 """In these cases two clients of a service do the same in step, so their requests differ only in their sender."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 from typing import Any

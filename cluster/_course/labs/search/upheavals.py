@@ -4,8 +4,6 @@ Servers restart, a certain server comes to lead, a day passes, or a shard moves.
 messages and the judgement are those of `held_service`. A few rows hold nothing back, and try partitions in turn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import combinations, permutations, product

@@ -1,7 +1,5 @@
 """Reports in sentences what a search has covered and found."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._course.labs.search.world import Coverage, Outcome

@@ -1,7 +1,5 @@
 """A world gives the search a state of all hosts that can be copied and compared, and the steps that can follow."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass

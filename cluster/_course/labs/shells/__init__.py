@@ -3,8 +3,6 @@
 A trial calls a shell's methods from the grader's process, with positional arguments of the annotated types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

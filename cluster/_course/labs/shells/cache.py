@@ -1,7 +1,5 @@
 """Around a cache with the methods of cluster/_kubernetes/client/cache.py."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds the numbers in a solution, any of which may be a bound that it has chosen."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from types import CodeType
 

@@ -1,7 +1,5 @@
 """Around a `reconcile(view, key, ctx) -> Plan`, with the view and the context that the product's controllers get."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Any

@@ -3,8 +3,6 @@
 It stands in for Raft: the first server of each group leads, and every command is committed.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable
 from itertools import count

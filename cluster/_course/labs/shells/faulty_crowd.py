@@ -3,8 +3,6 @@
 All servers of a group learn of a new leader at once, so two of them lead together only after a `split`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from random import Random

@@ -1,7 +1,5 @@
 """This shell holds a server that hands over its state, and is restored from it."""
 
-from __future__ import annotations
-
 from cluster._course.labs.process.plain import pack
 from cluster._course.labs.process.values import decode
 from cluster._course.labs.shells.service import ServerShell, Turn

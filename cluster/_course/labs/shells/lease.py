@@ -1,7 +1,5 @@
 """Around a candidate with the methods of the one in cluster/_kubernetes/client/election.py."""
 
-from __future__ import annotations
-
 from cluster._course.labs.shells import Object, Shell
 
 

@@ -1,7 +1,5 @@
 """In this shell one follower on the stand-in for Raft applies, takes snapshots and is restored when a case says so."""
 
-from __future__ import annotations
-
 from cluster._course.labs.shells.faulty_crowd import FaultyCrowdShell
 from cluster._course.labs.shells.kv_snapshots import SnapshotServerShell
 from cluster._course.labs.shells.long_run import muted

@@ -1,7 +1,5 @@
 """This shell holds one client and the server, for more operations than a simulated network could carry in time."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout

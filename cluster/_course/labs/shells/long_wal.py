@@ -1,7 +1,5 @@
 """This shell makes and compares the records itself, for a write-ahead log whose file is too large to be sent."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from cluster._course.labs.shells import Shell

@@ -1,7 +1,5 @@
 """This module measures how much an object of a solution remembers, in a unit that ignores Python's allocator."""
 
-from __future__ import annotations
-
 import gc
 from array import array
 from collections import deque

@@ -1,7 +1,5 @@
 """Around the client and the server of requests that take effect once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._course.labs.shells import Object, Shell

@@ -1,7 +1,5 @@
 """This shell keeps the rules that a table sets, and gives them to a balancer. Both are like those in nodes/proxy."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

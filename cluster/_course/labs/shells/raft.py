@@ -1,7 +1,5 @@
 """After each call of a raft core, this shell takes what the core wants done, as store/member.py does."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 from random import Random

@@ -1,7 +1,5 @@
 """Around a replica of an eventually consistent store."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._course.labs.shells import Shell

@@ -1,7 +1,5 @@
 """This shell reports nodes and pods to a student's scheduler, and asks for its decisions."""
 
-from __future__ import annotations
-
 from random import Random
 
 from cluster._course.labs.shells import Object, Shell

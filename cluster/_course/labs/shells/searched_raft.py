@@ -1,7 +1,5 @@
 """A raft core as the search calls it."""
 
-from __future__ import annotations
-
 from random import Random
 
 from cluster._course.labs.shells.raft import Node, RaftShell

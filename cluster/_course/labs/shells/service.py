@@ -1,7 +1,5 @@
 """These shells hold the clients and servers of a replicated service, whose messages the student designs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import inf
 from random import Random

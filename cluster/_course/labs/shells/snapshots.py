@@ -1,7 +1,5 @@
 """This shell is around a raft core that compacts its log and changes its members."""
 
-from __future__ import annotations
-
 from cluster._course.labs.shells.memory import values_held
 from cluster._course.labs.shells.raft import Node, RaftShell
 

@@ -1,7 +1,5 @@
 """This shell is around a write-ahead log. Its file tells the trial what was synced."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._course.labs.shells import Shell

@@ -4,8 +4,6 @@ The counts rise until something is forgotten. The last one is measured, since it
 solution's code.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -260,7 +258,7 @@ def _confuses_twins(sim: Simulation, dialect: Dialect) -> bool:
         return crowd.tally(dialect.keys[0])[1] != [1, 1]
     except OutOfCpuError:
         raise
-    except (StopTrial, SolutionError):
+    except StopTrial, SolutionError:
         return True
     finally:
         sim.only = None

@@ -1,7 +1,5 @@
 """A cache whose watch lags and breaks, while responses to its own writes come early and late."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 

@@ -4,8 +4,6 @@ The duties are about the configuration entries that a leader writes, so they hol
 as for joint consensus, and with or without learners.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 from cluster._course.labs.process.client import SolutionError

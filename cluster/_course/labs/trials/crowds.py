@@ -3,8 +3,6 @@
 Each scene is played with the rising counts of `bounds.counts`, the last of which is measured in the solution's code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TypeVar

@@ -1,7 +1,5 @@
 """A DaemonSet controller with a stale cache, which crashes between its writes while nodes come, go and fall silent."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from cluster._course.labs.process.client import SolutionError

@@ -1,7 +1,5 @@
 """These cases of lab 4 try Raft with restarts and slow disks. `Member` judges most, by the duties of a core."""
 
-from __future__ import annotations
-
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.log_cases import Sent, lead_again, replicate, require_commit, win
 from cluster._course.labs.trials.raft_case import SLACK, Case, case, seatings, variants

@@ -1,7 +1,5 @@
 """The cases of lab 2 follow the order of the rules in its text. They hold for a member with a log too."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import cycle, product
 

@@ -1,7 +1,5 @@
 """The solution is an experiment: it must fail on a raft from which one rule was taken, and hold on the whole one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """These trials run a key-value store on the student's Raft, whose clients and servers are the student's too."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import count, islice

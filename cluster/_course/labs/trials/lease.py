@@ -3,8 +3,6 @@
 A second trial shows one candidate a Lease that changes in all ways, and asks it just before and after each limit.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from cluster._course.labs.shells import Object

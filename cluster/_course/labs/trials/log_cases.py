@@ -1,7 +1,5 @@
 """The cases of lab 3 try a follower's log, its votes, and what a leader sends and commits."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """A controller that must tell lost nodes from nodes with wrong clocks, and from being cut off itself."""
 
-from __future__ import annotations
-
 from math import inf
 
 from cluster._course.labs.process.client import SolutionError

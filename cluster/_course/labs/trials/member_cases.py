@@ -1,7 +1,5 @@
 """In these cases one member leads a change of membership, or learns of one, among peers that the trial plays."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from itertools import product

@@ -4,8 +4,6 @@ A solution need not understand joint configurations or learners, so the trial's 
 writes them must follow them in every role, and a replay of its own log shows whether it does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import product

@@ -1,7 +1,5 @@
 """These cases of the search try a rule of lab 14 in each role of a member, and with each kind of message."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from itertools import product

@@ -1,7 +1,5 @@
 """Changes the members of a cluster of the student's raft cores under faults."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import cast
 

@@ -1,7 +1,5 @@
 """These cases of the search play every combination of a few circumstances around a change of members."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import product
 

@@ -3,8 +3,6 @@
 A solution that starts a timer anew at each write, message or request keeps every limit in a quiet cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import product

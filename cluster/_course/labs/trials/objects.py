@@ -1,7 +1,5 @@
 """Stands in for an apiserver in the trials of controllers. Objects have uids and revisions, and their past is kept."""
 
-from __future__ import annotations
-
 from typing import Any, TypeVar
 
 from cluster._course.labs.process.client import SolutionError

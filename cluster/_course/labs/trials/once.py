@@ -1,7 +1,5 @@
 """Clients and a server on a network that loses, repeats and delays."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from functools import partial
 from math import inf

@@ -1,7 +1,5 @@
 """The Services and EndpointSlices of a proxy come, change and go in any order, while clients connect."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import count
 from math import inf

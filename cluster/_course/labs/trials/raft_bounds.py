@@ -1,7 +1,5 @@
 """Exceeds the bounds that a Raft or a replica has chosen. Each count lies beyond the largest number in its code."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from cluster._course.labs.shells.constants import ConstantsShell

@@ -4,8 +4,6 @@ Each answer is compared with the disk at the moment when it leaves. Once the dis
 burst has brought, and the requests of the latest term must have their answers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import cast
 

@@ -1,7 +1,5 @@
 """In a case, one raft member whose core is the student's lives among peers that the trial plays."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """In these trials one raft member meets peers that the trial plays, so that each rule of a text is provoked."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from cluster._course.labs.trials.disk_cases import disk_cases

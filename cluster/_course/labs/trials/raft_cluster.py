@@ -1,7 +1,5 @@
 """A cluster has raft members on a network and clients of one register, and judges the rules between members."""
 
-from __future__ import annotations
-
 from itertools import count
 
 from cluster._course.labs.simulation import Simulation

@@ -1,7 +1,5 @@
 """A student's Raft has the store's duties, but may apply, write and answer at different times."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 from store.duties import Duties, Work

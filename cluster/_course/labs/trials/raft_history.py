@@ -4,8 +4,6 @@ The peers elect leaders, copy entries and commit by Raft's rules, without the me
 may arrive at any later time, also twice. Each reaction is compared with what the texts of labs 2 to 5 demand.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A member gives the student's core its clock, timer and disk, and judges the duties between them."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """These trials run a cluster of the student's raft cores under faults that the seed draws."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 

@@ -4,8 +4,6 @@ Hidden seeds are arbitrary numbers, so no test of a seed alone picks exactly one
 taken instead. A seed that was taken is always played again, and so is a seed that is played alone, as by `again:`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from weakref import WeakKeyDictionary

@@ -1,7 +1,5 @@
 """The cases of lab 5 for Raft: rounds, reads by index, leases and the promise that they rest on."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import product

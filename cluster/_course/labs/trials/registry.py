@@ -1,7 +1,5 @@
 """All trials and rules that a lab.yaml can name."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from cluster._base.errors import UsageError

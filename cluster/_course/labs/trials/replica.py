@@ -1,7 +1,5 @@
 """Replicas that answer on both sides of a partition, with clocks that jump."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from itertools import combinations, permutations, product

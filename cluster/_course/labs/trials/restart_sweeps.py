@@ -4,8 +4,6 @@ The leader `a` has six entries, two each of the terms 1, 2 and 4. The follower h
 from `b`. It loses power while it stores a snapshot, and then one event is the first that it sees.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The scheduler decides faster than its watch reports, while binds fail, pods end slowly and nodes change."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from copy import deepcopy

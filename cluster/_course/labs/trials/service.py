@@ -4,8 +4,6 @@ The student designs the messages, so no ambush looks into one. It counts message
 at a number that the seed draws.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """The hosts of a replicated service are clients, and groups of servers that each run on the student's Raft."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from math import inf

@@ -1,7 +1,5 @@
 """Shards move between three Raft groups, and transactions use two of them. The trial is the configuration service."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from functools import partial

@@ -1,7 +1,5 @@
 """These bursts of events at a busy disk also have snapshots of every kind, and the member's own compactions."""
 
-from __future__ import annotations
-
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.raft_busy import BusyCase, Event, busy_disk
 from cluster._course.labs.trials.snapshot_cases import SnapshotCase

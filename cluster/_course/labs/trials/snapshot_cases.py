@@ -1,7 +1,5 @@
 """In these cases one member compacts, installs, restarts and leads among peers that the trial plays."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager
 from itertools import pairwise

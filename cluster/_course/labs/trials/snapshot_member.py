@@ -5,8 +5,6 @@ class as the entries that it stands for. So all duties of the earlier labs are j
 the comparison of that whole log with what the disk really has.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Clusters compact their logs under faults, first with Raft alone, and then with the student's key-value store."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from functools import partial

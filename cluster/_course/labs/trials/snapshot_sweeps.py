@@ -1,7 +1,5 @@
 """In these cases of the search, a catch-up by snapshot is interrupted, for a long time or by an election."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from functools import partial
 from itertools import product

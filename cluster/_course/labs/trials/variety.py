@@ -1,7 +1,5 @@
 """The parts that the varied trials of labs 7 to 10 share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import TypeVar

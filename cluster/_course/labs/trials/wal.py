@@ -1,7 +1,5 @@
 """A write-ahead log loses power in the middle of an append, again and again."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable, Sequence
 from itertools import product

@@ -1,7 +1,5 @@
 """Exceeds the bounds that a write-ahead log has chosen: of the bytes in a batch, of its records, and of batches."""
 
-from __future__ import annotations
-
 from cluster._course.labs.process.client import OutOfCpuError, SolutionError
 from cluster._course.labs.shells.long_wal import LongWalShell
 from cluster._course.labs.simulation import Simulation

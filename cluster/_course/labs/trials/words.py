@@ -1,7 +1,5 @@
 """Words for the values in a failure's sentence, so that it shows no list or dict of the grader's own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 

@@ -5,8 +5,6 @@ of the library `cryptography`, so a link leads to the same state everywhere. Thi
 constant time. It is only for a simulated cluster, whose key protects nothing.
 """
 
-from __future__ import annotations
-
 from hmac import compare_digest
 
 _BLOCK, _NONCE = 16, 12

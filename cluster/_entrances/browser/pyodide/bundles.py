@@ -3,8 +3,6 @@
 A bundle is a marshalled dict of files by their paths, compressed with zstd. A module in it is source or byte code.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json
@@ -14,13 +12,12 @@ import signal
 import sys
 import warnings
 from collections.abc import Callable, Mapping, Sequence
+from compression import zstd
 from functools import partial
 from importlib.abc import Loader
 from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any, NoReturn
-
-from compression import zstd
 
 ROOT, HOME = "/capstan", "/home/you"
 ABSENT = (

@@ -1,7 +1,5 @@
 """The part of orjson that Capstan uses, for Pyodide, which gets no compiled library of ours."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import math

@@ -4,8 +4,6 @@ It starts the page once, and compiles the modules that this has imported. Those 
 `start`, and those of the lessons and of the README's commands into `usual`. `rare` has the source of all others.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import itertools
 import json
@@ -14,10 +12,9 @@ import sys
 import time
 import zipfile
 from collections.abc import Iterable, Mapping
+from compression import zstd
 from pathlib import Path
 from typing import Any
-
-from compression import zstd
 
 _WARM_UP = (
     *("time stop", "create deployment web2 --image nginx", "rollout status deployment/web2", "get pods -o wide"),

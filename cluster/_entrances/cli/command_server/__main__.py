@@ -1,7 +1,5 @@
 """The command server. Its argument is the cluster's folder, and its standard input the socket on which it listens."""
 
-from __future__ import annotations
-
 import fcntl
 import gc
 import importlib

@@ -1,7 +1,5 @@
 """Hands a command to the command server of its cluster, and starts that server if there is none."""
 
-from __future__ import annotations
-
 import marshal
 import os
 import signal

@@ -1,7 +1,5 @@
 """completion: prints the script for a shell, and answers that script."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from contextlib import chdir, suppress

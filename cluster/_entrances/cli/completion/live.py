@@ -1,7 +1,5 @@
 """Asks a running cluster for names. A cluster that is missing, broken or slow gives none, and causes no message."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading
@@ -66,7 +64,7 @@ def _ask(line: TypedLine, question: Callable[[Session], Awaitable[T]]) -> T | No
     last_resort.start()
     try:
         return asyncio.run(ask())
-    except (UsageError, StatusError, OSError, WireError):
+    except UsageError, StatusError, OSError, WireError:
         return None
     finally:
         last_resort.cancel()

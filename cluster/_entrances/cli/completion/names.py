@@ -1,7 +1,5 @@
 """The names that completion offers. Each function imports what it needs, because every press of Tab pays for it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from cluster._base.state_search import visible_clusters
@@ -104,7 +102,7 @@ def subjects(line: TypedLine, begun: str) -> Iterable[str]:
     run, cluster, namespace = (["", *line.values(option)][-1] for option in ("--run", "--cluster", "--namespace"))
     try:
         known = Explainer(chosen_evidence(run, cluster)).subjects()
-    except (UsageError, OSError):
+    except UsageError, OSError:
         return ()
     typed = sorted(as_typed(subject, namespace or "default") for subject in known)
     if line.arguments:

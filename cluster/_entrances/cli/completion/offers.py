@@ -1,7 +1,5 @@
 """Decides what can stand at the cursor. All commands are described here, so that none has to import its completers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass

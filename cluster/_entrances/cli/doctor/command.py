@@ -1,7 +1,5 @@
 """`doctor`: looks at a cluster's folder and processes, whether it is up or down."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """`describe`: an object in detail, with related objects and events. A section is (title, value)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any

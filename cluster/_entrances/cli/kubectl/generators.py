@@ -1,7 +1,5 @@
 """The objects that `create deployment NAME --image=I` and its like create."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Sequence
 from typing import Any

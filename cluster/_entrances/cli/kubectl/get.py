@@ -1,7 +1,5 @@
 """get and describe: print objects as kubectl does."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """apply, create, delete, label: change objects as kubectl does."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable, Sequence

@@ -1,7 +1,5 @@
 """placement: why a pod is on its node, or on none, as the scheduler's own filters and scores say it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import click

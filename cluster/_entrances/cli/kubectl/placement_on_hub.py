@@ -1,7 +1,5 @@
 """The command `placement` on a federation's hub, which explains in which members an object is, and why."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """logs and exec, by requests to the pod's kubelet."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Sequence

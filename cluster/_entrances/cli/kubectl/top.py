@@ -1,7 +1,5 @@
 """top: CPU and memory that nodes and pods use, as their kubelets measure it; <unknown> where there is no figure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

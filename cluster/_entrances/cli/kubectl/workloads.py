@@ -1,7 +1,5 @@
 """scale and rollout, as with kubectl."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from pathlib import Path

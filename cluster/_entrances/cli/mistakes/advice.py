@@ -1,7 +1,5 @@
 """Decides what kind of mistake a failed command line has, and words the error that names the way on."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import re

@@ -1,7 +1,5 @@
 """Fills in the answers of `intentions`, so that their commands act on the cluster that the user has named."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

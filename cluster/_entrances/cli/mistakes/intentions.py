@@ -4,8 +4,6 @@ In the answers, `{down --wipe}` stands for a whole command line. `{kubectl}` is 
 `{kubeconfig}` the cluster's file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 

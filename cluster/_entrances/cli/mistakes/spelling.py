@@ -3,8 +3,6 @@
 A measure of likeness, such as difflib's, also pairs words that mean different things, such as `ls` and `loss`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._base.prefixes import common_prefix_length

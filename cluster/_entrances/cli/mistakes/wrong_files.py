@@ -1,7 +1,5 @@
 """Recognizes a file that was given to a command for another sort of file, and names the command that takes it."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from enum import Enum
@@ -77,7 +75,7 @@ def sort_of(path: Path) -> Sort | None:
             return Sort.DOCKERFILE
         nodes = reader.parse_manifest(reader.read_text(path), str(path)).documents
         sorts = {_sort_of_document(reader.value_of(node, str(path))) for node in nodes}
-    except (UsageError, OSError, ValueError):
+    except UsageError, OSError, ValueError:
         return None
     return sorts.pop() if len(sorts) == 1 else None
 

@@ -3,8 +3,6 @@
 Every start through `launch.py` imports this module, so what only an installation needs is imported late.
 """
 
-from __future__ import annotations
-
 __lazy_modules__ = ["fcntl", "shutil", "subprocess", "venv", "cluster._entrances.cli.startup.source_builds"]
 
 import errno

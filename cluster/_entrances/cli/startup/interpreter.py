@@ -1,7 +1,5 @@
 """Chooses the Python that runs a clone: the present one if it has the libraries, and otherwise that of `.venv`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The order of imports matters here: a served command needs none of the product, a
 them is imported.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import shlex

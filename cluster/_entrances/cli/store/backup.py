@@ -1,7 +1,5 @@
 """`store backup`, `verify` and `restore`: the key space in one file, and a store from it."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`store`: status of the members, leadership, and maintenance: compaction, hashes, quota, alarms, leases, conflicts."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

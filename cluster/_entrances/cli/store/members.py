@@ -1,7 +1,5 @@
 """`store member`: add, remove and replace members of the store while the cluster runs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """`store recover`: found the store anew from one member's disk, after a majority of the disks is lost."""
 
-from __future__ import annotations
-
 import click
 
 from cluster._entrances.cli import output as out

@@ -1,7 +1,5 @@
 """The record of a tour."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass, field
 from typing import Any

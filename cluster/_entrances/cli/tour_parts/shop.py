@@ -1,7 +1,5 @@
 """The last step of a tour: `survive` on the shipped shop, in the simulator."""
 
-from __future__ import annotations
-
 import textwrap
 from tempfile import TemporaryDirectory
 

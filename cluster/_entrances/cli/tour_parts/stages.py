@@ -1,7 +1,5 @@
 """The two worlds of the tour: how its cluster starts and stops, what the time is, and how a Service is asked."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time
@@ -72,7 +70,7 @@ async def start_processes(tour: TourReport, plan: boot.Boot, where: Path) -> lis
 def _alive(pid: int | None) -> bool:
     try:
         os.kill(pid or -1, 0)
-    except (ProcessLookupError, PermissionError, OverflowError):
+    except ProcessLookupError, PermissionError, OverflowError:
         return False
     return bool(pid)
 

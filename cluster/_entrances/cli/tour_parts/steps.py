@@ -1,7 +1,5 @@
 """The steps of the tour that are the same on real processes and in the simulator."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A watch on several kinds of objects, which calls listeners."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from types import TracebackType

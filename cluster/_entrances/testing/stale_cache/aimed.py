@@ -1,7 +1,5 @@
 """Carries out derived cases in one run, and notes which of them took effect."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._entrances.testing.stale_cache.cases import (

@@ -5,8 +5,6 @@ order of concurrent writes change from run to run. So a case names its moment by
 if that happened in both runs.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Puts an operator through its steps twice without a fault, then under each fault, and gives the verdict."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections import Counter

@@ -4,8 +4,6 @@ An operator that has been silent for a second may be done, or may have waited th
 the wall clock, a busy machine would end faults before the operator has met them, and would blame it for being late.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """An operator that is a program of the user's machine, and finds the proxy through KUBECONFIG."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

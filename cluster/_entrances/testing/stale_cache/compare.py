@@ -4,8 +4,6 @@ After Sun and others (2022), "Automatic Reliability Testing for Cluster Manageme
 which the two runs differ are chance, and are left out.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

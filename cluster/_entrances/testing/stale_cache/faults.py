@@ -1,7 +1,5 @@
 """The ways in which a cache goes stale. Each carries out one step under its fault."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._entrances.testing.stale_cache.proxy import BOOKKEEPING

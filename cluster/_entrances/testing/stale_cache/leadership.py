@@ -3,8 +3,6 @@
 Otherwise it would stand by for some 15 s with its caches filled, and the fault would be over before it acts.
 """
 
-from __future__ import annotations
-
 from cluster._entrances.testing.baseline import Place, place_of
 from cluster._kubernetes.api.meta import Object, annotations_of
 from cluster._kubernetes.client.client import Client

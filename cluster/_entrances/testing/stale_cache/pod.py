@@ -3,8 +3,6 @@
 The check makes a pod for each start, because a kubelet would restart a container only after a growing back-off.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Whatever it does, Kubernetes may do too: each watch keeps its order, and requests outside of caches see the present.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

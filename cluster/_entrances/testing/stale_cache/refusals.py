@@ -1,7 +1,5 @@
 """The writes of an operator that the API refused. An operator whose writes never arrive is safe only by accident."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The file of steps: what a user does to an operator's objects, one document each."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any

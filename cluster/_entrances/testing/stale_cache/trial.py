@@ -1,7 +1,5 @@
 """One run of an operator through the steps, behind the proxy, and the waiting that this takes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Says which operations have made a promise that the system has to keep."""
 
-from __future__ import annotations
-
 from cluster._experiments.history.record import FINAL_MODE, Operation
 
 _WRITES = frozenset("write append cas delete add init transfer enqueue send acquire grant generate".split())

@@ -4,8 +4,6 @@ answer. All requests count that were due, whether or not their client was free t
 A refused operation of the store certainly had no effect; an unanswered one may have.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 The runner reads again while the readers disagree, so only the last final read of each reader and key counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 

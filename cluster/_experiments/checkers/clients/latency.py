@@ -1,7 +1,5 @@
 """Latency, counted from when a request was due: percentiles over a run and over windows of it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Adds to a finding which operations its check has left out, and why."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace

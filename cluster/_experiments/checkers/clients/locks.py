@@ -4,8 +4,6 @@ A client holds a lock from the answer to its acquire until it sends the release,
 two holds are compared in time; the check "linearizable" searches for an order of the operations instead.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

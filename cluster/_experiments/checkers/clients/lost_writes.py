@@ -3,8 +3,6 @@
 A refused write must never be seen; one of unknown outcome may be.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -3,8 +3,6 @@
 No such check sees the own clients of a type of workload that it does not judge, or a final read that was made again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The check that all clients of a workload find the same data after healing."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

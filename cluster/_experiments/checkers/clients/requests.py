@@ -5,8 +5,6 @@ less the longer it lasts (coordinated omission). Each operation says which reque
 and this module counts those.
 """
 
-from __future__ import annotations
-
 import bisect
 import math
 from collections import Counter

@@ -3,8 +3,6 @@
 Their keys may have been written again since, so that no final value shows the loss.
 """
 
-from __future__ import annotations
-
 import math
 
 from cluster._base.config import OWN_KEY_SPACE

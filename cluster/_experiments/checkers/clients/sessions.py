@@ -4,8 +4,6 @@ Versions are compared by the revisions in answers. Without revisions values must
 another if its write was answered before the other's write began.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

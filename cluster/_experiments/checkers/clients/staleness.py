@@ -4,8 +4,6 @@ Values must be unique. A read is stale only if a write that certainly came after
 acknowledged before it began, so concurrent writes never make it stale.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@ own.
 The reference is every event that any watcher got, and the revisions with which clients' writes were acknowledged.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

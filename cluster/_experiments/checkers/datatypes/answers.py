@@ -1,7 +1,5 @@
 """Checks of single answers: an echo repeats its request, and no id is given twice."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

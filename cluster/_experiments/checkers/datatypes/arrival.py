@@ -4,8 +4,6 @@ Weak consistency models allow a store that keeps nothing, since every read may r
 asks for no order among writes and no agreement between nodes, so that any design that replicates passes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 

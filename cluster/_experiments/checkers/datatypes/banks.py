@@ -1,7 +1,5 @@
 """A bank: transfers move money between accounts, so every read has the same total, and no balance is negative."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The checks of data types as a scenario or `capstan check` names them: their options, and the operations they read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 

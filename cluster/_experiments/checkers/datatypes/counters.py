@@ -1,7 +1,5 @@
 """A counter: a read has the sum of the deltas that were acknowledged before it, and of some that were still open."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The reads after healing, by which eventually consistent data is judged."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from cluster._experiments.checkers.datatypes.tally import Tally

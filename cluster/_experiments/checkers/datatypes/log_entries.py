@@ -1,7 +1,5 @@
 """Collects what the answers in a history say about the content of its logs. `logs.py` describes the operations."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Sequence

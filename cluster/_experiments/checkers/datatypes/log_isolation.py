@@ -1,7 +1,5 @@
 """Judges how the transactions on logs are isolated from each other. `logs.py` describes the operations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain, pairwise
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Finds the messages that logs have lost. What shows a loss depends on how a history reads its logs in the end."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

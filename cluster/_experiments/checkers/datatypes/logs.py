@@ -14,8 +14,6 @@ In Jepsen's histories each process is a consumer that keeps its own positions:
                         and ("rebalance", keys); it may have a result whatever its outcome is
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence

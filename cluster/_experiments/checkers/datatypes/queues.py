@@ -1,7 +1,5 @@
 """A queue: every acknowledged element comes out, and nothing comes out that did not go in. The order is not judged."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from operator import attrgetter

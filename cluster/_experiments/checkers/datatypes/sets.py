@@ -1,7 +1,5 @@
 """A set that only grows: what was acknowledged or read is everywhere in the end, and nothing else is ever read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from operator import attrgetter

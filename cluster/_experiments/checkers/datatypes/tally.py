@@ -1,7 +1,5 @@
 """What the checker of a data type has decided, and the two ways in which that is put into words."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

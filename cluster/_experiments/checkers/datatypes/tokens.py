@@ -1,7 +1,5 @@
 """Fencing tokens: each holder of a lock gets a higher token than all before it, so old holders can be refused."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import attrgetter
 from typing import Any

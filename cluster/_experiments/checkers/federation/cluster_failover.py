@@ -1,7 +1,5 @@
 """The check "cluster-failover", which times each step from the loss of a member until its pods run in others."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

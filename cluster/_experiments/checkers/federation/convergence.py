@@ -1,7 +1,5 @@
 """The check "clusters-converge", which compares the hub and its members at the end of a run."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._base import timers

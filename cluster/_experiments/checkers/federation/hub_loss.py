@@ -4,8 +4,6 @@ The return matters most. A hub that wakes finds old Leases and old probes, and m
 failed. So the time that is judged lasts until the next other fault, or the next change that a user makes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from cluster._base.cluster_names import HUB

@@ -1,7 +1,5 @@
 """Says which clusters a fault took away, and for how long nothing else happened."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from itertools import product
 

@@ -1,7 +1,5 @@
 """The check "runs-once", for a singleton or a Job that the hub may have started in a second member."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

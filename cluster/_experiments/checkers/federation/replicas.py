@@ -1,7 +1,5 @@
 """The check "replicas-over-clusters", which counts the pods that run in all members together."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

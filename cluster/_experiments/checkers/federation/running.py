@@ -4,8 +4,6 @@ The source is the kubelets' journal and not the API. So the pods of a member tha
 their last status says Running, and those of a member that is only cut off do.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 It compares what the observers saw, and uses no function of the controllers that it judges.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

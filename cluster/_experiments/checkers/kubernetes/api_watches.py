@@ -5,8 +5,6 @@ told: [[resourceVersion, type, namespace/name], ...]} with all that one watch de
 included, and "cached" {kind, key, revision, gone} at each change of their cache.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Autoscalers: how many pods they ask for, and how soon they take pods away again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs

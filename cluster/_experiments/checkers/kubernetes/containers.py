@@ -7,8 +7,6 @@ A kubelet can act only while it runs, its node is Ready and its watches work (`c
 counts against the option `within`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """CronJobs: one Job for each time at most, and none beside a running one where that is forbidden."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs

@@ -1,7 +1,5 @@
 """DaemonSets: one pod on each eligible node, and a second one only in a surge or by an old leader's late create."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

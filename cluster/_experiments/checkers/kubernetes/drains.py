@@ -1,7 +1,5 @@
 """Checks that a node can be drained."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, summarize_located

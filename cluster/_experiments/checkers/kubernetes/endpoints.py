@@ -1,7 +1,5 @@
 """EndpointSlices: a ready endpoint is a ready pod on a node that is Ready."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ Kubernetes starts a timer when a leader first sees a pod together with a taint t
 The taint's timeAdded plays no part. The timer runs on while one such taint replaces another.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ Source: kubernetes/kubernetes#131115, and etcd's "Disaster recovery". The check 
 kubelets. The API would not do, since its caches may still list such a pod.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Finished Jobs are deleted when their time to live is over."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._base import timers

@@ -4,8 +4,6 @@ The status of a Job lists the uid of an ended pod first. When the pod has lost i
 and a counter rises (Kubernetes enhancement 2307).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any

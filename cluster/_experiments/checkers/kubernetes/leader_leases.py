@@ -1,7 +1,5 @@
 """Leader election by Lease: only the holder acts as controller manager or scheduler."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs

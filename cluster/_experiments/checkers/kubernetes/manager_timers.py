@@ -4,8 +4,6 @@ In Kubernetes a timer lives in the memory of one leader, and starts when that le
 does not record that cache. So this module gives bounds, and a fault on the control plane widens them.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterator
 from itertools import pairwise

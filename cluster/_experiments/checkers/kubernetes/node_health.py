@@ -1,7 +1,5 @@
 """A node becomes Unknown only when one leader has had no heartbeat of it for a whole grace period."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The NoExecute taints that the nodes of a run had, and for how long a pod tolerates them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Creation, update and deletion of API objects: the apiserver, the garbage collector and the namespace controller."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._base import timers

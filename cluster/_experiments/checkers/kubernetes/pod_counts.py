@@ -4,8 +4,6 @@ Kubernetes itself collects Terminating pods on a lost node: a replica that is pi
 toleration period. So an evicted pod counts only until it is as old as its toleration is long.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Source: Kubernetes, "StatefulSets" and "Force Delete StatefulSet Pods" (at most 
 comes from the kubelets' journals, not from the API.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -4,8 +4,6 @@ Proxies write a journal event "endpoints" {service, ready: [ip, ...]} whenever t
 their table. These are compared with the pods themselves, not with the EndpointSlices in between.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

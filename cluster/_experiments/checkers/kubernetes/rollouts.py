@@ -3,8 +3,6 @@
 A controller works on a cache; the option `slack` is how stale that may be.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A scheduler works on a cache; the option `slack` is how stale that may be. Sourc
 framework. A binding is not held to a filter that the pod's profile disables.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 

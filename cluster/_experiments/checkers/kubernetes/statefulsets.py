@@ -3,8 +3,6 @@
 That no two pods of one name run at a time is the check one-running-pod-per-identity (`pod_identity`).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ travels and `writers` are the containers that may write; and "disk-erased" {volu
 Source: Kubernetes, "Persistent Volumes" (access modes, binding, storage object in use protection, reclaiming).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 

@@ -4,8 +4,6 @@ The search decides whether a history is linearizable, but not why it is not. Eac
 where values repeat and outcomes are unknown. The rules do not cover every illegal history. They take n log n time.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from collections import defaultdict

@@ -4,8 +4,6 @@
 "linearizable" applies it to a run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 

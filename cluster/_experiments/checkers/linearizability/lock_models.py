@@ -5,8 +5,6 @@ the object may have expired whenever an answer needs it. An order with an expiry
 that returned before it cannot be placed after it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

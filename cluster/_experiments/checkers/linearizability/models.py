@@ -3,8 +3,6 @@
 `lock_models` has those of locks and leases.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol

@@ -5,8 +5,6 @@ at an earlier revision; and every answer fits the state at its revision. A chang
 at any revision after its start, or never; it is used at most once, and only where an answer needs it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

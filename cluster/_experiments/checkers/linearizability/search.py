@@ -9,8 +9,6 @@ Two more rules make the search almost linear for unique values: a state is kept 
 and none can produce it again, and operations on which others wait are tried first.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """The sequential specification of a key with get, put and append, as in Porcupine's key-value example."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from typing import Any

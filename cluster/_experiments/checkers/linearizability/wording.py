@@ -1,7 +1,5 @@
 """Says in one sentence why the operations on a key are not linearizable."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Sources: Adya (1999), "Weak Consistency"; Bailis and others (2013), "Highly Avai
 (2015).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 MEANINGS: Mapping[str, str] = {

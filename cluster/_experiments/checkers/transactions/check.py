@@ -1,7 +1,5 @@
 """The check "list-append": the anomalies in a history of transactions, each with its proof, after Elle."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Mapping, Sequence
 

@@ -5,8 +5,6 @@ differ in how many anti-dependencies (rw) the cycle has, whether two of them are
 order of a process or real time.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The consistency models that Elle knows beyond `MODELS`, and how far the anomalies that we find decide each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 

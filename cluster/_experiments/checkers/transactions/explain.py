@@ -1,7 +1,5 @@
 """Explanation of a cycle of transactions as a proof: "Let T1 = ... Then T1 < T2, because ...", as Elle does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

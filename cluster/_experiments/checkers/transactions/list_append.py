@@ -5,8 +5,6 @@ After Kingsbury and Alvaro (2020), "Elle: Inferring Isolation Anomalies from Exp
 list shows all its earlier versions, so the longest read gives the order of versions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain

@@ -5,8 +5,6 @@ its transaction read, and models with sessions or real time order what a process
 certain; an anomaly among blind writes whose order no read shows is not found.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ unplaced ones ended. If there is none, the first to end is placed out of turn. O
 so every cycle lies within a stretch of the order in which one of them still waits for a predecessor.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import deque
 from collections.abc import Iterable, Sequence

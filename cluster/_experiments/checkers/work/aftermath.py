@@ -1,7 +1,5 @@
 """The part of a run's record that belongs to its faults."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Finds the work of controllers, kubelets, proxies and apiservers in the objects and in the journal."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

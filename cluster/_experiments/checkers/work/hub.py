@@ -1,7 +1,5 @@
 """Finds the work of a federation's hub."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._base.cluster_names import HUB

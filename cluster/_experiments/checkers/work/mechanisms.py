@@ -1,7 +1,5 @@
 """Says what counts as work for each of the mechanisms that a scenario can name under `tests`."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace

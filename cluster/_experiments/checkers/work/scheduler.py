@@ -1,7 +1,5 @@
 """Says whether the scheduler had to keep a pod from a node, for each of its filters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView

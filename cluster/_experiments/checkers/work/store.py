@@ -1,7 +1,5 @@
 """Says what the faults of a run have demanded of Capstan's store and of the disks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write

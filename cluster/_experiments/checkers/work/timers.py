@@ -5,8 +5,6 @@ explains why those had none. The work of the others is the wait itself, and begi
 the moment when its node gets one, so a cut of 5 s gives tolerations work. But no pod is evicted within 5 s whatever it
 tolerates, and the run says nothing about what happens afterwards. `WAITS` has the mechanisms of that kind."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The clients on the two sides of the CAP experiment, and the store that they use: members only, without apiservers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ members of an etcd outside the cluster are not partitioned themselves, only the 
 consistent answers from the member on its side.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@ Every message between the two sides is delayed by `distance` seconds, and none i
 a key, and others read the key of the other side in each of the engine's read modes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from itertools import count
 from typing import NamedTuple

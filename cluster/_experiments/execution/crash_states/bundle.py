@@ -9,8 +9,6 @@ finding.json                 all that the page shows, as data
 replay.yaml                  the scenario that starts the pod on this state again
 """
 
-from __future__ import annotations
-
 import json
 import os
 import tarfile
@@ -184,7 +182,7 @@ def read(folder: Path) -> Stored:
         history = from_text((folder / HISTORY).read_text(), str(folder / HISTORY))
     except OSError as error:
         raise UsageError(f"cannot be read: {error.strerror}", place=f"{error.filename}", remedy=_REMEDY) from None
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         raise UsageError("it is damaged", place=str(file), remedy=_REMEDY) from None
     return Stored(finding, [o for o in history if o.mode != FINAL_MODE], requests)
 

@@ -1,7 +1,5 @@
 """Chooses the states to try after one call: first those that have broken real programs, and then seeded ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from random import Random
 

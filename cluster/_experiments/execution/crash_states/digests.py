@@ -4,8 +4,6 @@ Most states equal an earlier one. A digest is the exclusive or of those of the f
 costs only the pages in which it differs from the durable data.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import tempfile

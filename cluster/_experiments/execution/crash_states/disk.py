@@ -3,8 +3,6 @@
 Durable data lies in files of a scratch folder, so memory holds only the calls that are not synced yet.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections import Counter, deque

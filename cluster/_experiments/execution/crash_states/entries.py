@@ -1,7 +1,5 @@
 """Lists the files that a state has, each with what the cut has left of it."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Says what a state has done to each of the last calls, as values and in words."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -3,8 +3,6 @@
 A program may have left anything in that folder, so no link in it is ever followed.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Hashable

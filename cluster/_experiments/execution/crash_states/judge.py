@@ -1,7 +1,5 @@
 """Lets a scenario's checks of data judge the reads after a recovery, by what was acknowledged before its cut."""
 
-from __future__ import annotations
-
 import time  # noqa: TID251  # it only limits a check's search
 from bisect import bisect_left
 from collections.abc import Sequence

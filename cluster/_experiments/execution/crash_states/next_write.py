@@ -2,8 +2,6 @@
 
 The scenario's checks do not judge this write, since they take a history to end with its final reads."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple

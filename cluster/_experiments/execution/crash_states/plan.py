@@ -1,7 +1,5 @@
 """Gives the calls of a record their turns, so that each kind of call on each file has one before any has a second."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections import Counter

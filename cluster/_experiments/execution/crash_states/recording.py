@@ -1,7 +1,5 @@
 """The entry `crashPoint` with `record` or `state`. It cuts no power, and leaves its states to the end of the run."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from dataclasses import replace

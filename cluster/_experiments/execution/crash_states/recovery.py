@@ -1,7 +1,5 @@
 """Starts a pod on a folder with a state, makes the final reads through new clients, writes, and restarts it."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence

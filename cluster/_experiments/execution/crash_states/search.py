@@ -4,8 +4,6 @@ A false finding costs a stranger's time. So a harm counts only if it comes back,
 undamaged state between the two tries.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import re

@@ -3,8 +3,6 @@
 A state is tried on the pod as it is at the end of the run, so the changes after the record count too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Finds the fewest and smallest losses that still do a state's harm."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace
 

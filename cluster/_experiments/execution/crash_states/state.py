@@ -3,8 +3,6 @@
 Any set of losses is a state that the model allows. So a state can be shrunk by leaving out or narrowing its losses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

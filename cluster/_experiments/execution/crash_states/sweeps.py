@@ -1,7 +1,5 @@
 """Prepares the sweep of each record when a run has ended, or says why there can be none."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """One state's trial: the pod recovers, its clients read, the checks judge that, and the pod has to go on."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._experiments.checkers.checker import Finding

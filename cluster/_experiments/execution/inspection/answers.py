@@ -4,8 +4,6 @@ A history is linearizable if every answer fits the state at its revision, and no
 returned before the request began. So no search is needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 

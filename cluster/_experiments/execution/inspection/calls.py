@@ -1,7 +1,5 @@
 """Holds what the clients of an inspected run asked and were answered, until `answers` judges it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """Runs a member of the store that reports each of its steps to the run's inspector."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ all revisions for the checks of clients.
 Members are only read, before or after their own functions run, so an inspected run behaves like any other.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_right
 from collections import Counter

@@ -1,7 +1,5 @@
 """Opens a member of the store, so that the inspector can read its state and faults can give it orders."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextvars import copy_context
@@ -69,6 +67,6 @@ class InspectedMember(Member):
 
         try:
             self._of_host.copy().run(as_this_host)
-        except (ChangeRefusedError, NotLeaderError):
+        except ChangeRefusedError, NotLeaderError:
             return False
         return True

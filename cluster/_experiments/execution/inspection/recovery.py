@@ -1,7 +1,5 @@
 """Demands of a healed store that it takes writes, ends its leases and lets all members and watchers catch up."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from itertools import islice

@@ -1,7 +1,5 @@
 """The interface of actions: the context that each gets, and the result that it returns."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, is_dataclass

@@ -1,8 +1,6 @@
 """Faults of apiservers: slow or wrong answers, overload, a frozen cache, missing watch events. Each is a rule that the
 apiserver applies itself (cluster/_world/api_faults.py)."""
 
-from __future__ import annotations
-
 from cluster._base.cluster_names import HUB, in_world, seen_from, split
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.context import OBSERVER

@@ -3,8 +3,6 @@
 The caller is a host of the machine LOCAL, so no fault of the network loses or delays the command or its reply.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import Any

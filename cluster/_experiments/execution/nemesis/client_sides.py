@@ -18,8 +18,6 @@ program, which follows its database's failover, a client with serializable reads
 at another, and the clients of a workload that would have none left with the majority.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain

@@ -1,7 +1,5 @@
 """Clock faults: jumps, drift and strobes. Undoing one leaves the machine's clock to the faults that remain."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Faults of the pretend cloud: a rule that it applies itself (nodes/_cloud/component.py)."""
 
-from __future__ import annotations
-
 from cluster._base.addresses import CLOUD_HOST
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._world.faults import CloudFault

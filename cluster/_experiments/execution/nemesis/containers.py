@@ -3,8 +3,6 @@
 Each installs one rule for each pod (cluster/_world/container_rules.py), so that a single pod can be let go again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import posixpath

@@ -1,8 +1,6 @@
 """Disk faults: slow, full or failing disks, flipped bits, disks that report a sync that did not happen, and the loss of
 unsynced data. Each is a rule that the host's disk applies (cluster/_world/disk_faults.py)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from dataclasses import replace

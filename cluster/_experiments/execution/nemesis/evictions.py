@@ -1,7 +1,5 @@
 """Evictions through the Eviction API, which disruption budgets may refuse: the action `evict`, and those of `drain`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

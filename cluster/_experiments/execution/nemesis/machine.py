@@ -1,7 +1,5 @@
 """Actions on machines: add and remove workers, cordon and drain."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from functools import partial

@@ -1,8 +1,6 @@
 """Membership changes of the store: add, remove and replace members, and transfer leadership. The store's leader carries
 them out (store/client/admin.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING

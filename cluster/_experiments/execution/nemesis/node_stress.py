@@ -1,7 +1,5 @@
 """The action `stress` on workers. As in Litmus, it runs in a pod of its own on each, which requests nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The faults that a node's kubelet takes part in: an orderly shutdown, and a container runtime that fails."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 

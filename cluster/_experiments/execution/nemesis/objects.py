@@ -1,7 +1,5 @@
 """Actions on API objects, through an API client: apply, delete, scale, patch, set the image."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The shapes of partitions that Jepsen's nemesis has: which machines are cut off from which."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from random import Random

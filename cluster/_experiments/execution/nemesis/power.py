@@ -1,7 +1,5 @@
 """Actions on the power of machines: off, on, and off at a counted call on a volume."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

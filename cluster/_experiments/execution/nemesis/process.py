@@ -1,8 +1,6 @@
 """Process faults: kill, pause, resume, restart, crash loop, and a kill right after a message. Undoing one starts or
 resumes its targets."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from functools import partial

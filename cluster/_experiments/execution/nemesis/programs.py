@@ -3,8 +3,6 @@
 These programs have no disk, clock or bus of Capstan's. Only signals and faults of TCP act on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 

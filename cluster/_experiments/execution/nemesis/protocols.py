@@ -1,7 +1,5 @@
 """Faults on what pods say and hear: wrong answers to their DNS lookups, and changes to their HTTP messages."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

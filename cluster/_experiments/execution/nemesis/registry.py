@@ -1,7 +1,5 @@
 """The functions of all actions, by the action's name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._experiments.execution.nemesis import (

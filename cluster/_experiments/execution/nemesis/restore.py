@@ -12,8 +12,6 @@ their clients ignore a leader of an earlier term. So Raft's term and index go on
 their revisions go back.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.config import parse

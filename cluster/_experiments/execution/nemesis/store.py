@@ -1,7 +1,5 @@
 """Faults that only our store has: its alarm, a disk that is lost and replaced, a restore, and ambushes."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from functools import partial

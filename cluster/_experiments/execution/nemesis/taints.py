@@ -5,8 +5,6 @@ own. The Node lists its holders in an annotation, which changes in the same writ
 the fault, the last of several faults removes the taint, and a taint that the user had set before stays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any

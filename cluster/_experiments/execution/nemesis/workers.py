@@ -3,8 +3,6 @@
 A target that names one of its hosts, such as kubelet-0, means that host alone.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

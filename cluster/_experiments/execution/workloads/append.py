@@ -4,8 +4,6 @@ The store has no append. A transaction therefore reads the lists, and writes the
 their versions are still the same (as jepsen.etcd does).
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Mapping, Sequence
 from functools import partial
 from typing import Any

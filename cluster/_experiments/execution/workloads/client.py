@@ -8,8 +8,6 @@ leases need, and the turns that pass while it waits count with its next operatio
 leaves when it is due, whether or not earlier ones are answered.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import re

@@ -4,8 +4,6 @@ A request is answered if the program ends with the status 0. It runs on this mac
 by their names, as a client of the user's does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Iterator

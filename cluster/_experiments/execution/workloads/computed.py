@@ -3,8 +3,6 @@
 The simulated data path says which share of their requests would have had which outcome in each interval of time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Iterator

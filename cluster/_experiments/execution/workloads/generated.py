@@ -1,7 +1,5 @@
 """Turns the lines of a user's generator into requests, and refuses those that would mislead the checks."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

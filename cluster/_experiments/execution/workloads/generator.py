@@ -3,8 +3,6 @@
 One process serves all clients. It gets ahead of them only as far as its pipe holds, so it may go on for ever.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import closing

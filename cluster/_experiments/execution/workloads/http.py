@@ -3,8 +3,6 @@
 A request is answered if its whole answer has the expected status, which is its result, and the expected text.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._experiments.execution.workloads import services

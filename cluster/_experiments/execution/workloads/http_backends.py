@@ -1,7 +1,5 @@
 """Finds the Service behind a host and path of an Ingress or an HTTPRoute, for the explanation of outages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

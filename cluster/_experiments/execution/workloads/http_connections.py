@@ -1,7 +1,5 @@
 """A client's real connections, for HTTP/1 and gRPC's health check. aiohttp's parser says when an answer is whole."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Requests on real sockets, over the data path."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import closing, suppress

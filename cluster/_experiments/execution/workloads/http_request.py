@@ -1,7 +1,5 @@
 """What the clients of an `http` workload ask for, and which answers count."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

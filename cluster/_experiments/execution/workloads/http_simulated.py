@@ -4,8 +4,6 @@ That is known only for a stock web server that is asked for its front page. For 
 goes into the journal and makes the verdict unknown unless the scenario accepts it with `standIns`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from pkgutil import resolve_name

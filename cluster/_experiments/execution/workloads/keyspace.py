@@ -1,8 +1,6 @@
 """Workload `keyspace`: puts, deletes, reads and compare-and-sets, recorded with the store's revisions, for the check
 `linearizable` with model keyspace. It can also compact the store, and write in transactions that read the past."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from cluster._experiments.execution.workloads import past

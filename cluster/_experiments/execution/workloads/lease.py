@@ -1,8 +1,6 @@
 """Workload `lease`: grants leases with a key attached, keeps some alive, revokes some, and reads the keys to see when
 the leases end. Each client uses the leases of all clients."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from cluster._base.errors import StatusError

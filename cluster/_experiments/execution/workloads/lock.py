@@ -4,8 +4,6 @@ A lock is held while its key exists. The key is attached to a lease, and its val
 only once. With the option `pods`, a client does the leader election of the pod on its machine instead.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

@@ -4,8 +4,6 @@ The first `watchers` clients watch, and the next `readers` only read. The others
 delete, write two keys at once, hold leases and compact. Operations on the registers also go into the run's history.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

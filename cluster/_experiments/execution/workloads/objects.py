@@ -5,8 +5,6 @@ The operations are recorded as those of a register: a create is a compare-and-se
 value that was read. So the check `linearizable` applies to the API too. The first `observers` clients only watch.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from dataclasses import dataclass

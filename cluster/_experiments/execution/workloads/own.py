@@ -5,8 +5,6 @@ That code is a program (own_program.py) or a host (own_calls.py). Both get the s
 and only the transport differs. After healing, each client reads every key that was written.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import zlib

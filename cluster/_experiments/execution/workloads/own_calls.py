@@ -7,8 +7,6 @@ Only the client knows which shape an answer needs, and only the host knows the l
 sends a wrong answer back with the reason, and the host ends at that line as it does for any other mistake.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Reads what is left of a workload's data after healing, through all of its clients side by side."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Hashable, Sequence

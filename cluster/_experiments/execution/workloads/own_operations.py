@@ -1,7 +1,5 @@
 """Draws the operations of the workloads that only an own client performs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 

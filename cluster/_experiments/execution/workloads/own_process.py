@@ -4,8 +4,6 @@ The fork server ends the process, and all that it has started, when the run's co
 left behind even if the run itself is killed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

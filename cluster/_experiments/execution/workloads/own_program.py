@@ -4,8 +4,6 @@ Each client has one process at a time. A process that does not answer in time is
 new one. After healing, each client gets one more process for the final reads.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """The requests and answers of a workload's own client, which docs/reference/your-client.md describes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -80,7 +78,7 @@ def parse_line(line: bytes) -> Any:
     """Returns the JSON value on a line, or None if there is none. Raises ProtocolError for NaN and the like."""
     try:
         return json.loads(line.decode(), parse_constant=_no_constant)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

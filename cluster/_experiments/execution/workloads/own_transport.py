@@ -1,7 +1,5 @@
 """What carries the requests of one own client: the pipes of a program, or calls to a host of the user's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """The table of the workloads that an own client can perform: their operations, answers and final reads."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Reads the values that a user's programs write: the results of a client, and the arguments of a generator."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -125,7 +123,7 @@ def as_text(value: Any) -> str:
     """Returns any JSON value as a history keeps it, since a history has no mappings. Raises ProtocolError."""
     try:
         return json.dumps(value, sort_keys=True, allow_nan=False)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ProtocolError('has a "value" with too large a number, or nested too deeply') from None
     except TypeError:
         raise ProtocolError('has a "value" that is no JSON, as with bytes or with keys of several types') from None

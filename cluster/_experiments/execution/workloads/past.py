@@ -4,8 +4,6 @@ an old revision, and watches from one.
 The revisions are drawn close to the present and to the last compaction, so that each side of that border is hit often.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

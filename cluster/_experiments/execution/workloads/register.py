@@ -1,8 +1,6 @@
 """Workload `register`: reads, writes and compare-and-sets of a few registers in the store, for the check
 `linearizable`. No value is written twice."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from functools import partial

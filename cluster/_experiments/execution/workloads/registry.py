@@ -1,7 +1,5 @@
 """The types of workload by name."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Mapping
 from dataclasses import replace

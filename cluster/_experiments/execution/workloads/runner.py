@@ -1,7 +1,5 @@
 """Runs the clients of a scenario's workloads from the steady state to the end of the run."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 A turn that passes while the client cannot send is not forgotten: the next operation stands for it too (`Turns`).
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Fills in the headers whose values a scenario takes from the environment, so that no file has to hold a token."""
 
-from __future__ import annotations
-
 import os
 
 from cluster._base.errors import UsageError

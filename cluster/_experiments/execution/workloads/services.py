@@ -4,8 +4,6 @@ Requests take the data path from the client's machine, and leave whether or not 
 of a federation, the Service may be an imported one, NAME[.NAMESPACE].svc.clusterset.local.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager, suppress

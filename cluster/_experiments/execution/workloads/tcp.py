@@ -3,8 +3,6 @@
 A request is answered if its connection has reached a server that listens, or with `reply` if that has sent a byte.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._experiments.execution.workloads import services

@@ -4,8 +4,6 @@ The first `writers` clients write. A watcher whose stream breaks continues after
 Writers can also compact the store and read its past, and watchers can watch recent revisions again.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

@@ -1,8 +1,6 @@
 """The layout of the diagrams of the CAP page: all operations over time, and the values of both sides at a point in
 time."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Latency without a partition, the "else" in PACELC (Abadi 2012), for each side and kind of operation."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,8 +1,6 @@
 """The ledger (`cluster._experiments.report.availability`) of the CAP experiment, whose sides are the sites of its
 clients."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import asdict, dataclass
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """What one CAP experiment has measured, as a run of a sweep over the lengths of the cut."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._experiments.checkers.checker import Measure

@@ -1,8 +1,6 @@
 """The CAP experiment as one page, in steps that can be shown in a lecture. The page has no scripts and loads
 nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

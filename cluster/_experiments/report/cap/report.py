@@ -1,7 +1,5 @@
 """The results of the CAP experiment with one engine, and which promises of the engine were broken."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, field
 from typing import Any
 

@@ -3,8 +3,6 @@
 The classification of an engine follows from the measurements, not from its name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 

@@ -14,8 +14,6 @@ pods        the pods that were not well, Warning Events, and the ends of logs
 services    the history of each Service's endpoints, and mistakes in a Service
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Describes the faults with which an explanation begins: when each was in force, and what of the subject it struck."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence

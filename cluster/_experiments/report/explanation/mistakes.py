@@ -1,7 +1,5 @@
 """Suggests the usual mistakes of a tester, where a violation that own clients have seen shows their signs."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Describes what faults did to operators: the calls of their webhooks that failed, and what became of their Leases."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

@@ -5,8 +5,6 @@ requests that were refused by a Service without endpoints, and otherwise with "A
 an endpoint is recorded, and the explainer says it.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence

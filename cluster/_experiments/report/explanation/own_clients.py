@@ -1,7 +1,5 @@
 """Explains what went wrong with a workload's own clients, and what happened around a violation that they saw."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Recognises in what programs have written that they failed because their pods are on the pod network `loopback`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

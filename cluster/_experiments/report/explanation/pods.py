@@ -1,7 +1,5 @@
 """Describes the pods that were not well at some time, the Warning Events, and what their containers wrote."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Asks the explainer about the pods and objects that an explanation names, and words its answers."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from functools import cached_property
 from itertools import islice

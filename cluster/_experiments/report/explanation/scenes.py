@@ -4,8 +4,6 @@ Why it was so is the explainer's to say. Only where that knows no root, as in a 
 of a pod and the selector of a Service stand in for its answer.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace

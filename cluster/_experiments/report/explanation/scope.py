@@ -1,7 +1,5 @@
 """Limits an explanation to its subject: the Services, pods and faults of the application that the clients asked."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 

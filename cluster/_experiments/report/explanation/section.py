@@ -1,7 +1,5 @@
 """One part of an explanation, and its form for the terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 

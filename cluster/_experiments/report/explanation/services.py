@@ -1,7 +1,5 @@
 """Names the mistakes that keep a Service from reaching its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from cluster._experiments.checkers.object_checks import Object, ObjectCache

@@ -1,7 +1,5 @@
 """A `Chart` is a plot as lines, points and words, in the units of its axes. `drawing` only puts it on paper."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product

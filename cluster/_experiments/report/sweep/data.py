@@ -3,8 +3,6 @@
 The runs may lie in a file. So nothing here keeps them, or more than `_VALUES` of their numbers at a time.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ The same chart gives the same bytes, whatever the user's own settings of matplot
 others in its marker or its dashes, so that a print in grey loses nothing.
 """
 
-from __future__ import annotations
-
 import io
 import math
 import textwrap

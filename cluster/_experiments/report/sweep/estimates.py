@@ -4,8 +4,6 @@ Some runs lack a measure, often because what it waits for never came. Percentile
 as greater than every value, so that leaving them out cannot flatter a result. A mean cannot do that.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 from array import array

@@ -1,7 +1,5 @@
 """The page of a sweep, which is one file without scripts."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Mapping
 

@@ -4,8 +4,6 @@ The first field runs along the horizontal axis, and each value of the second has
 third field, a measure has a panel for each of its values.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A `PlotSpec` describes a plot that a sweep was asked for. It gives fields and their values by their indexes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """A `Ruler` is an axis of a plot, with its title, its unit and the range that it has to cover."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """These functions word the tables and notes of a sweep, which the terminal and the page share."""
 
-from __future__ import annotations
-
 import difflib
 import math
 from collections.abc import Iterator, Mapping

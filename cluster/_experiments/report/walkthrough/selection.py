@@ -13,8 +13,6 @@
 6. A message that a listed step gets once more is also listed with its first arrival.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

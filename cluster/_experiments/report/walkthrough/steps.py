@@ -8,8 +8,6 @@ Once the step has sent something, whatever comes at a later time is a new step, 
 A step has the time and the place of its last arrival, so it always follows the steps that have sent its messages.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from dataclasses import dataclass, field
 from itertools import chain, count

@@ -1,7 +1,5 @@
 """Words the walkthrough of a violation."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import accumulate

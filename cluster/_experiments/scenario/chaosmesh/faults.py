@@ -5,8 +5,6 @@ Must not drop a field: what has no counterpart is a problem with its place; what
 scenario carries in words.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Mapping

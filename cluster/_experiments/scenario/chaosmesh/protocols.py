@@ -1,7 +1,5 @@
 """The resources of Chaos Mesh that speak DNS or HTTP, as entries of our timeline: DNSChaos, HTTPChaos, StatusCheck."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re
@@ -100,7 +98,7 @@ def _patches(given: FieldReader, mesh: MeshConverter) -> dict[str, Any]:
         body.reject_unread()
         try:
             patch = json.loads(value)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             patch = None
         if kind == "JSON" and isinstance(patch, dict):
             found["mergeJson"] = patch

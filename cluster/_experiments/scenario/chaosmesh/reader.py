@@ -9,8 +9,6 @@ every five minutes): a scenario has no wall clock. In a Workflow a chaos lasts a
 task of a Serial begins after it.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Mapping, Sequence

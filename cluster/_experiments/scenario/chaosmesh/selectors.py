@@ -8,8 +8,6 @@ are when the fault strikes: pods:default/app=nginx, pod:default/web-0.
 Must not drop a field: what cannot be said is a problem with its place.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping, Sequence

@@ -8,8 +8,6 @@ hypothesis, pauses are waits, an activity that lasts and is not in the backgroun
 would be lost.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import replace
@@ -85,7 +83,7 @@ def _launcher(given: Mapping[str, Any]) -> tuple[str, str]:
     try:
         provider = rollbacks[0]["provider"]  # type: ignore[index]
         return str(provider["path"]), str(provider["arguments"][-1])
-    except (KeyError, IndexError, TypeError):
+    except KeyError, IndexError, TypeError:
         return chaostoolkit_writer.LAUNCHER, chaostoolkit_writer.CLUSTER
 
 
@@ -254,7 +252,7 @@ def _entry(words: list[str]) -> Entry:
     if command == "strike" and len(rest) == 1:
         try:
             entry = json.loads(rest[0])
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             entry = yaml_source.compose(rest[0], "entry").data()
         if isinstance(entry, dict) and any(key in ACTIONS for key in entry):
             return dict(entry)

@@ -11,8 +11,6 @@ reading it back loses nothing; workload and checks are carried along, and not ca
 Must not pretend: what such activities cannot do is a UsageError that says so.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The index of the shipped scenarios (docs/reference/shipped-scenarios.md); `scenario show NAME` prints each."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from cluster._experiments.scenario.actions import ABRUPT, ACTIONS

@@ -3,8 +3,6 @@
 Must not say more than the tables do: an editor helps with it, but the reader is the judge.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

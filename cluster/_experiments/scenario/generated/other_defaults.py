@@ -3,8 +3,6 @@
 tests/proc/test_real_defaults.py fails for any other difference. The table in the manual is made of these rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

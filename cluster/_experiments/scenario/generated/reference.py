@@ -4,8 +4,6 @@ A page holds each between two marks, `<!-- table: NAME -->` and `<!-- end -->`; 
 the pages in step.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

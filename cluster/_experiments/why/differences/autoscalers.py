@@ -1,7 +1,5 @@
 """Compares a HorizontalPodAutoscaler with one that can scale its target, by the conditions that it reports."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Compares a RoleBinding or a ClusterRoleBinding with the role and the accounts that it names."""
 
-from __future__ import annotations
-
 from cluster._experiments.why.differences.inquiry import Comparison, Inquiry
 from cluster._experiments.why.differences.manifest import Place, in_namespace, missing
 from cluster._experiments.why.objects import Object

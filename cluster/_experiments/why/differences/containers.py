@@ -1,7 +1,5 @@
 """Why a pod on a node has a container that does not run, or is not ready, by the kubelet's status and its decisions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import islice

@@ -1,7 +1,5 @@
 """Why an eviction is refused: what a budget allows, and which pods keep a node from being drained."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import islice

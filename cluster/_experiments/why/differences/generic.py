@@ -1,7 +1,5 @@
 """What every kind has: conditions, Events, the objects that it owns, and finalizers that keep it after its deletion."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from itertools import islice

@@ -1,7 +1,5 @@
 """One question's view of a cluster: its objects and its record at one moment."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace

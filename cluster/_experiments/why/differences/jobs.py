@@ -1,7 +1,5 @@
 """Compares a Job with its completions, and a CronJob with its schedule."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

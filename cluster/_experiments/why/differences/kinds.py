@@ -1,7 +1,5 @@
 """Chooses the comparison for each kind, and turns its result into the state that an answer begins with."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Finds a field in the object that the user has written, and words a root there."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

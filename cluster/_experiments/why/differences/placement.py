@@ -1,7 +1,5 @@
 """Why a pod has no node. The scheduler's own filters say what each node has against it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

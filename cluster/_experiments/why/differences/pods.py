@@ -1,7 +1,5 @@
 """Compares a pod with one that is ready on a node, and many pods at once."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Compares a Service's target ports with the ports of its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

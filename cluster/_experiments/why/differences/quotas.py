@@ -1,7 +1,5 @@
 """Says whether a quota has room, and finds the pods that fill it only because their kubelets are silent."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._experiments.why.answer import Step

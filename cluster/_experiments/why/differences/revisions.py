@@ -1,7 +1,5 @@
 """Finds the pods and Jobs of a workload's older templates, whose mistakes its manifest may no longer have."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Compares a Service with the pods that should answer for it, and an Ingress with its Services."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 

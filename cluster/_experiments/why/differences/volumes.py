@@ -1,7 +1,5 @@
 """Compares a claim with one that is bound."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Follows the waits that components have recorded about an object, to a field or to the object that is awaited."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Compares Deployments, ReplicaSets, StatefulSets and DaemonSets with the pods that they want."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

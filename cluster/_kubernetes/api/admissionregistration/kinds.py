@@ -1,7 +1,5 @@
 """The group admissionregistration.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.admissionregistration import printers, schema, validation
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY

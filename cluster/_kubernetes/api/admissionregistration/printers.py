@@ -1,7 +1,5 @@
 """How `kubectl get` prints webhook configurations and admission policies."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.api.printers import UNSET, Printer, age, format_selector
 

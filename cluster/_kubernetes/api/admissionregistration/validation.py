@@ -3,8 +3,6 @@
 The apiserver compiles the CEL expressions itself.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

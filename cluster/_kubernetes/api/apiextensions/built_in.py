@@ -1,7 +1,5 @@
 """Builds the CustomResourceDefinitions that Capstan's own controllers install."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._kubernetes.api.meta import Object

@@ -3,8 +3,6 @@
 Source: Kubernetes, "Versions in CustomResourceDefinitions".
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The kinds that a CustomResourceDefinition defines, one for each version."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence

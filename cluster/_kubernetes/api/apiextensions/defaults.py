@@ -1,7 +1,5 @@
 """Defaults of CustomResourceDefinitions (Kubernetes: apiextensions/v1/defaults.go)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions.keywords import normalize
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 

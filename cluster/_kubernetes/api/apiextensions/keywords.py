@@ -1,7 +1,5 @@
 """The keywords that a schema can have, and the form in which a schema is stored. Both accept any shape."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

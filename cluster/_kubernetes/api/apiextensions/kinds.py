@@ -1,7 +1,5 @@
 """The group apiextensions.k8s.io: the kind that defines other kinds."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions import defaults, schema, validation
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, name_of

@@ -1,7 +1,5 @@
 """Whether the names of a definition are free, and its status (Kubernetes: apiextensions' naming controller)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The parts from which the schemas of Capstan's own CustomResourceDefinitions are written."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.meta import Object

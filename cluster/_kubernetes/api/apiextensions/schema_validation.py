@@ -3,8 +3,6 @@
 The messages are those of Kubernetes' ValidateStructural and ValidateCustomResourceDefinitionOpenAPISchema.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

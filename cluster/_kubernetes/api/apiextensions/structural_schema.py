@@ -4,8 +4,6 @@
 CustomResourceDefinition, "Specifying a structural schema").
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache

@@ -3,8 +3,6 @@
 Whether the names are free depends on other definitions and is decided later, in `naming.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any

@@ -3,8 +3,6 @@
 Defaults have been added before. CEL rules (x-kubernetes-validations) are evaluated by the apiserver.
 """
 
-from __future__ import annotations
-
 import base64
 import ipaddress
 import json

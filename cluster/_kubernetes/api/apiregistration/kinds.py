@@ -1,7 +1,5 @@
 """The group apiregistration.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.apiregistration import printers, schema, strategy, validation
 from cluster._kubernetes.api.kind import Kind

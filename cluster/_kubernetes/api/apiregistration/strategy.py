@@ -1,7 +1,5 @@
 """The status of a new APIService."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, dict_or_empty, set_condition
 
 LOCAL = ("True", "Local", "Local APIServices are always available")

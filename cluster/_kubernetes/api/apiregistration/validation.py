@@ -1,7 +1,5 @@
 """Validation of APIServices (Kubernetes: kube-aggregator, apiregistration/validation)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at
 from cluster._kubernetes.api.meta import Object, name_of
 

@@ -1,7 +1,5 @@
 """Defaults of the group apps that depend on other fields (Kubernetes: pkg/apis/apps/v1/defaults.go)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object
 
 

@@ -1,7 +1,5 @@
 """The group apps."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.apps import defaults, printers, schema, strategy, validation
 from cluster._kubernetes.api.kind import Kind

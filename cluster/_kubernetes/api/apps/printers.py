@@ -1,7 +1,5 @@
 """How `kubectl get` prints Deployments, ReplicaSets, StatefulSets, DaemonSets and ControllerRevisions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.meta import Object, controller_of, name_of

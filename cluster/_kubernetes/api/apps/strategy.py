@@ -1,7 +1,5 @@
 """The annotation in which the server counts the changes of a DaemonSet's template."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 
 TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"

@@ -1,7 +1,5 @@
 """Validation of Deployment, ReplicaSet, StatefulSet, DaemonSet and ControllerRevision (Kubernetes: pkg/apis/apps)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.core.pod_validation import pod_template_spec
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at
 from cluster._kubernetes.api.field_validation import at_most_100_percent, check_immutable, is_zero, replica_counts

@@ -5,8 +5,6 @@ loses nothing (Kubernetes: pkg/apis/autoscaling/v1/conversion.go). Conversion co
 shape.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 
@@ -78,7 +76,7 @@ def _read(text: Any) -> Any:
     """The JSON value of an annotation; None if it is missing or malformed."""
     try:
         return json.loads(text) if type(text) is str else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

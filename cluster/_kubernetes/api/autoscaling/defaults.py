@@ -1,7 +1,5 @@
 """Defaults of HorizontalPodAutoscalers (Kubernetes: pkg/apis/autoscaling/v2/defaults.go)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, deep_copy
 
 UTILIZATION = 80

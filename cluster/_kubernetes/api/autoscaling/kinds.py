@@ -1,7 +1,5 @@
 """The group autoscaling. Objects are stored in version v2; `conversion.py` shows them in v1."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.autoscaling import defaults, printers, schema, validation
 from cluster._kubernetes.api.core.validation import container_resource
 from cluster._kubernetes.api.kind import Kind

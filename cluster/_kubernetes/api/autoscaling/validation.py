@@ -1,7 +1,5 @@
 """Validation of HorizontalPodAutoscalers (Kubernetes: pkg/apis/autoscaling/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at

@@ -6,8 +6,6 @@ Accepts what Kubernetes does (robfig/cron), with the same messages:
     *  ?  a  a-b  a-b/step  */step, and lists of these with commas; @every DURATION
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -205,5 +203,5 @@ def find_zone(name: str) -> tzinfo | None:
 
     try:
         return zoneinfo.ZoneInfo(name)
-    except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+    except zoneinfo.ZoneInfoNotFoundError, ValueError, OSError:
         return None

@@ -1,7 +1,5 @@
 """Defaults of Jobs that depend on other fields (Kubernetes: pkg/apis/batch/v1/defaults.go)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.core.pod_defaults import labels_from_template
 from cluster._kubernetes.api.meta import Object
 

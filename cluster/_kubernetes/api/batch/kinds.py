@@ -1,7 +1,5 @@
 """The group batch."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.batch import defaults, printers, schema, status_rules, strategy, validation
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY

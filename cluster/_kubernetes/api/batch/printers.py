@@ -1,7 +1,5 @@
 """How `kubectl get` prints Jobs and CronJobs."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.meta import Object, name_of, parse_time
 from cluster._kubernetes.api.printers import (

@@ -1,7 +1,5 @@
 """The rules of a Job's status, which controllers other than the built-in one must follow too."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from itertools import pairwise

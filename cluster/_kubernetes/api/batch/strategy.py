@@ -1,7 +1,5 @@
 """What the server completes in a new Job, before admission and defaults (Kubernetes: pkg/registry/batch/job)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.batch.validation import PREFIX, UID, expected_labels

@@ -1,7 +1,5 @@
 """Validation of Jobs and CronJobs (Kubernetes: pkg/apis/batch/validation)."""
 
-from __future__ import annotations
-
 import re
 
 from cluster._kubernetes.api import formats

@@ -1,7 +1,5 @@
 """The group certificates.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.certificates import printers, schema, validation
 from cluster._kubernetes.api.field_validation import immutable

@@ -1,7 +1,5 @@
 """Validation of CertificateSigningRequests (Kubernetes: pkg/apis/certificates/validation)."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -92,7 +90,7 @@ def _unreadable_certificates(text: str) -> str | None:
         return "only CERTIFICATE PEM blocks are allowed"
     try:
         x509.load_pem_x509_certificates(pem)
-    except (ValueError, x509.InvalidVersion):
+    except ValueError, x509.InvalidVersion:
         return "must contain at least one PEM block with a certificate"
     return None
 

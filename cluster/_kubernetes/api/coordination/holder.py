@@ -1,7 +1,5 @@
 """Reads from a Lease which host holds it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds the Lease that a user names, and the pod that holds it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

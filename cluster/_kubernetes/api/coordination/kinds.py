@@ -1,7 +1,5 @@
 """The group coordination.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.coordination import printers, schema
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY

@@ -1,7 +1,5 @@
 """The rules of containers: resources, variables, probes, hooks, ports, mounts and devices."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import lru_cache
 from typing import Any

@@ -3,8 +3,6 @@
 Constant defaults are in the schema's tables. Defaults come before validation, so these functions accept any shape.
 """
 
-from __future__ import annotations
-
 import base64
 
 from cluster._kubernetes.api.core.pod_defaults import labels_from_template as labels_from_template

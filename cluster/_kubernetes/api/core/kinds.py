@@ -1,7 +1,5 @@
 """The core group: the kinds with the API version v1."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.core import defaults, pod_tables, pod_validation, printers, schema, strategy, validation
 from cluster._kubernetes.api.core import volume_validation as volumes

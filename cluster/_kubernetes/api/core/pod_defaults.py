@@ -3,8 +3,6 @@
 Constant defaults are in the schema's tables. Defaults come before validation, so these functions accept any shape.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from functools import lru_cache

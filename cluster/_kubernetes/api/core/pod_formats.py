@@ -1,7 +1,5 @@
 """Checks the formats of strings in pods and volumes. Each function returns what is wrong, or None."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

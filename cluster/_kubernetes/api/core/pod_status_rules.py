@@ -1,7 +1,5 @@
 """The rules of a pod's status, and of the changes that a write to it may make."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Declares the structs of metadata, pods, templates and volumes, with their formats, defaults and rules."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.core import (
     container_rules,
     meta_schema,

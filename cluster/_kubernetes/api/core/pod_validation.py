@@ -3,8 +3,6 @@
 The schema and the rules of its structs have checked the parts. What is here needs several parts of a pod at once.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Mapping
@@ -199,7 +197,7 @@ def _annotations(annotations: Map, spec: Map, path: Path, errors: Errors) -> Non
 def _toleration_annotation(text: str, path: Path, errors: Errors) -> None:
     try:
         found = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         found = text
     own, field = Errors(), REGISTRY.struct("PodSpec").field("tolerations")
     assert field is not None

@@ -1,7 +1,5 @@
 """How `kubectl get` prints the core group's kinds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The rules of selectors, affinities, tolerations and topology spread constraints."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The rules of security contexts, of the annotations that preceded them, and of a pod's operating system."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

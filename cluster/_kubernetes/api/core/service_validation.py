@@ -3,8 +3,6 @@
 This cluster has addresses of the family IPv4 only.
 """
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import addresses as address_rules
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at

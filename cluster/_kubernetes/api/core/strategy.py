@@ -1,7 +1,5 @@
 """Completes new pods, PersistentVolumes and claims before admission and defaults."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.core.security_rules import APP_ARMOR, profile_of

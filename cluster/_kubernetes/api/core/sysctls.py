@@ -1,7 +1,5 @@
 """Says to which of a pod's namespaces a kernel parameter belongs, and which parameters every pod may set."""
 
-from __future__ import annotations
-
 SAFE_SYSCTLS = (
     *("kernel.shm_rmid_forced", "net.ipv4.ip_local_port_range", "net.ipv4.tcp_syncookies"),
     *("net.ipv4.ping_group_range", "net.ipv4.ip_unprivileged_port_start", "net.ipv4.ip_local_reserved_ports"),

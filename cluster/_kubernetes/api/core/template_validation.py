@@ -1,7 +1,5 @@
 """Validates ReplicationControllers and PodTemplates."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.core.pod_validation import check_template, pod_template_spec
 from cluster._kubernetes.api.field_errors import ROOT, Errors, at
 from cluster._kubernetes.api.meta import Object, labels_of

@@ -4,8 +4,6 @@ The schema has checked types, required fields and single values before, so the r
 Unlike Kubernetes, loopback addresses are valid endpoints: every machine of this cluster lives in 127.0.0.0/8.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping
@@ -160,7 +158,7 @@ def _secret_type(obj: Object, errors: Errors) -> None:
 def _is_json_object(encoded: str) -> bool:
     try:
         return isinstance(json.loads(base64.b64decode(encoded)), dict | None)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
 
 

@@ -1,7 +1,5 @@
 """The rules of volume sources, in pods and in PersistentVolumes, and of references to a pod's own fields."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

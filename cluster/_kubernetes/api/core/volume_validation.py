@@ -1,7 +1,5 @@
 """Validation of PersistentVolumes and PersistentVolumeClaims (Kubernetes: pkg/apis/core/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from posixpath import normpath
 from typing import Any

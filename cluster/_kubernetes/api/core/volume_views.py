@@ -5,8 +5,6 @@ The cluster has two kinds of pretend disks: a folder of one machine, and a folde
 disk is attached to it. Each has a driver, which is also the provisioner of its StorageClass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The group discovery.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.discovery import printers, schema, validation
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY

@@ -1,7 +1,5 @@
 """How `kubectl get` prints EndpointSlices."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.api.printers import Printer, age, format_few
 

@@ -3,8 +3,6 @@
 Unlike Kubernetes, loopback addresses are valid endpoints: every machine of this cluster lives in 127.0.0.0/8.
 """
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import addresses, formats
 from cluster._kubernetes.api.field_errors import ROOT, Errors, at
 from cluster._kubernetes.api.field_validation import check_immutable, unique_names

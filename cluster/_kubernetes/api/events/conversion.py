@@ -3,8 +3,6 @@
 Source: Kubernetes, pkg/apis/events/v1/conversion.go. Conversion comes before validation, so it accepts any shape.
 """
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object
 
 CORE, EVENTS = "v1", "events.k8s.io/v1"

@@ -1,7 +1,5 @@
 """The rules that Events meet only when they are written as events.k8s.io/v1. They get the stored form."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cluster._kubernetes.api import formats

@@ -1,7 +1,5 @@
 """The definitions of Cluster, which stands for a member in the hub, and of ClusterTaintPolicy."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions.built_in import condition_column
 from cluster._kubernetes.api.apiextensions.schema_parts import (
     CONDITIONS,

@@ -1,7 +1,5 @@
 """Builds the CustomResourceDefinition of one of the federation's kinds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._kubernetes.api.apiextensions import built_in

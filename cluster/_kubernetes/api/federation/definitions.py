@@ -1,7 +1,5 @@
 """The CustomResourceDefinitions of a hub and of its members."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """The keys of the federation's kinds, and the names that several of its controllers share."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

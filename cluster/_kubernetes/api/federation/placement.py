@@ -1,7 +1,5 @@
 """The definitions of the policies that place a hub's objects, and of the bindings that say where each one goes."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions.built_in import condition_column
 from cluster._kubernetes.api.apiextensions.schema_parts import (
     CONDITIONS,

@@ -1,7 +1,5 @@
 """The definitions of ServiceExport and ServiceImport, which the hub and every member have."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions.built_in import condition_column
 from cluster._kubernetes.api.apiextensions.schema_parts import (
     CONDITIONS,

@@ -1,7 +1,5 @@
 """The definitions of the Work, which holds an object for one member, and of the policies that change it on its way."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions.built_in import condition_column
 from cluster._kubernetes.api.apiextensions.schema_parts import (
     CONDITIONS,

@@ -1,7 +1,5 @@
 """How `kubectl get` prints FlowSchemas and PriorityLevelConfigurations."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, condition, name_of
 from cluster._kubernetes.api.printers import NONE, Printer, age
 

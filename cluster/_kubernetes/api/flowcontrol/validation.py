@@ -1,7 +1,5 @@
 """Validation of FlowSchemas and PriorityLevelConfigurations (Kubernetes: pkg/apis/flowcontrol/validation)."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any

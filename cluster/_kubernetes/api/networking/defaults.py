@@ -1,7 +1,5 @@
 """Defaults of NetworkPolicies (Kubernetes: pkg/apis/networking/v1/defaults.go)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object
 
 

@@ -1,7 +1,5 @@
 """The CustomResourceDefinitions of the Gateway API that come with the controller in nodes/_addons/ingress."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions import built_in
 from cluster._kubernetes.api.apiextensions.custom_kinds import kinds_of
 from cluster._kubernetes.api.kind import Kind

@@ -4,8 +4,6 @@ They accept and refuse what the standard channel of v1.6 does. In addition, a ro
 field `retry`. What the controller cannot do with a valid object, it says in the object's conditions.
 """
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.apiextensions.schema_parts import (
     CONDITIONS,
     PORT,

@@ -1,7 +1,5 @@
 """The group networking.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import addresses
 from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.kind import Kind

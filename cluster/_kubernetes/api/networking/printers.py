@@ -1,7 +1,5 @@
 """How `kubectl get` prints Ingresses, IngressClasses and NetworkPolicies."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.core.printers import load_balancer_addresses
 from cluster._kubernetes.api.meta import Object, annotations_of, name_of
 from cluster._kubernetes.api.printers import NONE, Printer, age, format_few, format_selector, joined

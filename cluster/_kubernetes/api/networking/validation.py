@@ -1,7 +1,5 @@
 """Validation of Ingresses, IngressClasses and NetworkPolicies (Kubernetes: pkg/apis/networking/validation)."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Mapping
 from typing import Any

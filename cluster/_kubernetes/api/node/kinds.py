@@ -1,7 +1,5 @@
 """The group node.k8s.io. (The kind Node is in the core group.)"""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.node import printers, schema, validation
 from cluster._kubernetes.api.schema import REGISTRY

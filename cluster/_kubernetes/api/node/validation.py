@@ -1,7 +1,5 @@
 """Validation of RuntimeClasses (Kubernetes: pkg/apis/node/validation)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.core.validation import amount, container_resource
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, at
 from cluster._kubernetes.api.field_validation import check_immutable

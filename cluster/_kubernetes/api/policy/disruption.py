@@ -3,8 +3,6 @@
 The disruption controller counts the pods and sets the number of allowed disruptions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

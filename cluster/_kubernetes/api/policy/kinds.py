@@ -1,7 +1,5 @@
 """The group policy."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.policy import printers, schema, validation

@@ -1,7 +1,5 @@
 """How `kubectl get` prints PodDisruptionBudgets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.meta import Object, name_of

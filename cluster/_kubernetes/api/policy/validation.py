@@ -1,7 +1,5 @@
 """Validation of PodDisruptionBudgets (Kubernetes: pkg/apis/policy/validation)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.field_errors import ROOT, Errors, at
 from cluster._kubernetes.api.field_validation import at_most_100_percent
 from cluster._kubernetes.api.meta import Object

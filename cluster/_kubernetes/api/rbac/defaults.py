@@ -1,7 +1,5 @@
 """Defaults of role bindings (Kubernetes: pkg/apis/rbac/v1/defaults.go)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object
 
 GROUP = "rbac.authorization.k8s.io"

@@ -1,7 +1,5 @@
 """The group rbac.authorization.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.rbac import defaults, printers, schema, validation

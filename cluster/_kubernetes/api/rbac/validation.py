@@ -1,7 +1,5 @@
 """Validation of Roles, ClusterRoles and their bindings (Kubernetes: pkg/apis/rbac/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Defaults of requests for devices."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, list_or_empty
 
 

@@ -1,7 +1,5 @@
 """The group resource.k8s.io: devices and claims for them."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.resource import defaults, printers, schema, validation

@@ -1,7 +1,5 @@
 """How `kubectl get` prints ResourceClaims and ResourceSlices."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, deleting, name_of
 from cluster._kubernetes.api.printers import Printer, age
 

@@ -1,7 +1,5 @@
 """Validates claims for devices, their classes and ResourceSlices. The apiserver compiles the selectors."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import re

@@ -3,8 +3,6 @@
 What is accepted here is accepted by kube-scheduler too, and means the same there.
 """
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace

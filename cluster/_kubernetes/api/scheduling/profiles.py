@@ -1,7 +1,5 @@
 """The profiles of a scheduler: which filters and scores decide about the pods of one `spec.schedulerName`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

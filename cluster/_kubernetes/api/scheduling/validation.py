@@ -1,7 +1,5 @@
 """Validation of PriorityClasses (Kubernetes: pkg/apis/scheduling/validation)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.field_errors import ROOT, Errors, at
 from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.meta import Object, name_of

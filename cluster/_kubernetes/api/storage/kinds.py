@@ -1,7 +1,5 @@
 """The group storage.k8s.io. (PersistentVolumes and their claims are in the core group.)"""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY

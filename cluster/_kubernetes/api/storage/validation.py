@@ -1,7 +1,5 @@
 """Validation of StorageClass, VolumeAttachment, CSIDriver and CSINode (Kubernetes: pkg/apis/storage/validation)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.core.volume_validation import driver_name, volume_spec
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at

@@ -1,7 +1,5 @@
 """The group storagemigration.k8s.io."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, name_of

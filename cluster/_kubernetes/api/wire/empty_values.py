@@ -5,8 +5,6 @@ such field, while the pointer `replicas: 0` does not. Objects are stored as Go w
 are compared as Go would compare them (`same`). Every function accepts any shape, because validation comes later.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 
@@ -119,5 +117,5 @@ def _is_zero(field: MessageField, value: Any) -> bool:
 def _amount(value: Any) -> Any:
     try:
         return quantity.parse(value)
-    except (ValueError, TypeError):  # validation reports it
+    except ValueError, TypeError:  # validation reports it
         return value

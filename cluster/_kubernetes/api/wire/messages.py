@@ -7,8 +7,6 @@ PACKAGE.MESSAGE NUMBER:NAME:TYPE ...      NAME as in JSON; a TYPE without a pack
 &T    embedded: its fields belong to the outer object
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import cache, lru_cache

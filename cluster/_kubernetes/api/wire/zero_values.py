@@ -3,8 +3,6 @@
 Objects are stored without them. They are added to answers over HTTPS, and taken out of what a client sends back.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

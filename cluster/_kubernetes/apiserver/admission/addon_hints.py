@@ -1,7 +1,5 @@
 """Warnings for objects that nothing will act on, because an add-on is off."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import addon_hints
 from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Plugin, Review, Sources
 

@@ -1,7 +1,5 @@
 """A claim gets administrative access to devices only in a namespace whose label allows it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api.field_errors import FieldError

@@ -4,8 +4,6 @@ The language is in `cel_language/`, and the functions that Kubernetes adds to it
 imported with the first expression, so that a cluster without expressions starts faster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache

@@ -4,8 +4,6 @@ Each is declared with its signature, so the type checker and the evaluator know 
 Source: Kubernetes, "Common Expression Language in Kubernetes", sections on libraries.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable, Mapping

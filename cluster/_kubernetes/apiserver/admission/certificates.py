@@ -3,8 +3,6 @@
 Source: Kubernetes, "Certificate Signing Requests" (plugin/pkg/admission/certificates).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

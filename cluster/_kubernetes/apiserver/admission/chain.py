@@ -1,7 +1,5 @@
 """The built-in plugins in Kubernetes' order, looked up by kind and operation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from cluster._kubernetes.apiserver.admission import (

@@ -5,8 +5,6 @@ Order (Kubernetes): mutating plugins, policies and webhooks, then the object's o
 charged for a request that is refused.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
@@ -243,7 +241,7 @@ def _with_defaults(kind: Kind, obj: Object) -> Object:
     """As webhooks see it. A malformed object is left to validation."""
     try:
         return default(obj) if kind.model is None else kind.model.apply_defaults(kind.model.prune(obj))
-    except (TypeError, ValueError, AttributeError, KeyError, StatusError):
+    except TypeError, ValueError, AttributeError, KeyError, StatusError:
         return obj
 
 

@@ -1,7 +1,5 @@
 """DefaultStorageClass and DefaultIngressClass: a claim or an Ingress that names no class gets the default one."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import annotations_of, name_of
 from cluster._kubernetes.apiserver.admission.review import CREATE, Plugin, Review, Sources
 

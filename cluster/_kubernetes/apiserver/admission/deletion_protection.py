@@ -3,8 +3,6 @@
 Copies carry the label too. It has no effect in a member, since the hub must be able to move a copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._kubernetes.api import meta

@@ -1,7 +1,5 @@
 """Compiles the CEL expressions of an object that is written: those of policies, webhooks and selectors of devices."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at

@@ -3,8 +3,6 @@
 Source: Kubernetes, plugin/pkg/admission/limitranger.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from fractions import Fraction
 from typing import Any
@@ -44,7 +42,7 @@ def fill(review: Review, sources: Sources) -> None:
     assert review.obj is not None
     try:
         pod = default(review.obj)  # a limit without a request is a request too, before any range applies
-    except (TypeError, ValueError, AttributeError, KeyError):
+    except TypeError, ValueError, AttributeError, KeyError:
         return  # malformed: refused by validation
     requests: Object = {}
     limits: Object = {}

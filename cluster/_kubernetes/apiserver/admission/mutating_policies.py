@@ -3,8 +3,6 @@
 Source: Kubernetes, apiserver/pkg/admission/plugin/policy/mutating.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

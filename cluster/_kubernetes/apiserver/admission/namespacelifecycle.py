@@ -1,7 +1,5 @@
 """NamespaceLifecycle: no new objects in a namespace that does not exist or is terminating; some are never deleted."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object, deleting, name_of, namespace_of
 from cluster._kubernetes.apiserver import errors

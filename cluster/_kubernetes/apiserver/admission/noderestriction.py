@@ -4,8 +4,6 @@ What it may read is decided by `auth/node_authorizer.py`. Source: Kubernetes, "N
 (plugin/pkg/admission/noderestriction).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._base.node_hosts import CONTROL_PLANE_ROLE

@@ -1,7 +1,5 @@
 """TaintNodesByCondition: a new node gets no pods before the node lifecycle controller has seen that it is ready."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.apiserver.admission.review import CREATE, Plugin, Review, Sources
 from cluster._kubernetes.apiserver.admission.tolerationseconds import NOT_READY
 

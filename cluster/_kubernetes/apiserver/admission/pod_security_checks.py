@@ -4,8 +4,6 @@ A check is a function of (metadata, spec) to (reason, detail), or None when the 
 Source: Kubernetes, pod-security-admission/policy (check_*.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 The checks are in `pod_security_checks.py`. Source: Kubernetes, staging/src/k8s.io/pod-security-admission.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Source: Kubernetes, apiserver/pkg/admission/plugin/policy.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

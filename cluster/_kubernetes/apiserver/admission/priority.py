@@ -1,7 +1,5 @@
 """Priority: a pod's priority comes from its PriorityClass, and at most one class is the default."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._kubernetes.api.meta import Object, name_of

@@ -4,8 +4,6 @@ The quotas are written in the transaction of the object that uses them.
 Source: Kubernetes, apiserver/pkg/admission/plugin/resourcequota.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
 

@@ -5,8 +5,6 @@ objects that exist. Requests of one namespace take turns, because concurrent one
 fail.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext

@@ -1,7 +1,5 @@
 """The interface of admission plugins: the request under review, and the objects that a plugin may read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any

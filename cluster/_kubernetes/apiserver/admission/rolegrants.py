@@ -4,8 +4,6 @@ Source: Kubernetes, "Privilege escalation prevention and
 bootstrapping" (pkg/registry/rbac: policybased).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Source: admissionregistration.k8s.io/v1, MatchResources and RuleWithOperations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

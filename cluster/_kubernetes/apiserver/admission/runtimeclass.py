@@ -1,7 +1,5 @@
 """Gives a pod that names a RuntimeClass the overhead, the node selector and the tolerations of that class."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 from cluster._kubernetes.api.quantity import parse
 from cluster._kubernetes.apiserver.admission.review import CREATE, Plugin, Review, Sources, maps

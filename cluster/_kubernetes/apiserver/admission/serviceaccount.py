@@ -4,8 +4,6 @@ The token's volume is added unless the pod or the account opts out; the kubelet 
 Source: Kubernetes, "ServiceAccount admission controller" and "Bound service account token volume".
 """
 
-from __future__ import annotations
-
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.meta import Object, dict_or_empty, safe_encode, uid_of
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT, TOKEN_VOLUME_PREFIX

@@ -1,8 +1,6 @@
 """StorageObjectInUseProtection gives new claims and volumes their finalizer. PersistentVolumeClaimResize refuses a
 larger request if the claim's class cannot enlarge volumes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api import quantity

@@ -1,7 +1,5 @@
 """DefaultTolerationSeconds: a pod is evicted from a node that is not ready or not reachable, but not at once."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Plugin, Review, Sources
 
 NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"

@@ -4,8 +4,6 @@ They are called by `outbound/webhook_calls.py`. Source: admission.k8s.io/v1 Admi
 apiserver/pkg/admission/plugin/webhook.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import json

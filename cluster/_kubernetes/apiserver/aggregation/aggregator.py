@@ -4,8 +4,6 @@ Each apiserver checks from its own master, and the last one to write wins. So th
 cut off from a server, as it does in Kubernetes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Says which APIServices are forwarded, where to, and what their condition Available is."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from cluster._kubernetes.api.apiregistration import strategy

@@ -1,7 +1,5 @@
 """Reads an aggregated server's list of resources, and adds it to the apiserver's discovery documents."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

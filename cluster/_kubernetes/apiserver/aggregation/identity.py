@@ -1,7 +1,5 @@
 """Names the user to an aggregated server, and publishes what that server needs in order to believe it."""
 
-from __future__ import annotations
-
 import json
 from urllib.parse import quote
 

@@ -3,8 +3,6 @@
 Source: Kubernetes, "CRD validation rules".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api import jsonpath

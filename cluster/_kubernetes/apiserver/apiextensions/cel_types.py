@@ -3,8 +3,6 @@
 Source: Kubernetes, "CRD validation rules", sections on type checking and on resource use.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from dataclasses import dataclass, field, replace
@@ -54,7 +52,7 @@ def typed(node: StructuralSchema, value: Any) -> Any:
                 return Duration.parse(_DAYS.sub(_as_hours, "".join(value.split())))
             case "date" | "date-time":
                 return Timestamp.parse(value.upper() if len(value) > 10 else f"{value}T00:00:00Z")
-    except (Failure, ValueError):
+    except Failure, ValueError:
         pass  # it stays a string, so only the rules that compute with it fail
     return value
 

@@ -9,8 +9,6 @@ Field management and admission are pure, and learn only midway which other versi
 then raises `ConversionPending`, and their caller asks the webhook and runs them again.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -196,6 +194,6 @@ def _read_answer(review: Object, answer: object) -> list[Object]:
         bodies = ({**obj, "metadata": None} for obj in objects)
         if not any(nests_deeper(body, pack(body), MAX_OBJECT_DEPTH) for body in bodies):
             return objects
-    except (OverflowError, TypeError):
+    except OverflowError, TypeError:
         pass
     raise WrongObjects(f"an object that is more than {MAX_OBJECT_DEPTH} levels deep, or cannot be encoded")

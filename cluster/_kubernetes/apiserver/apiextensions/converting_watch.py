@@ -1,8 +1,6 @@
 """Watches of custom resources. Their changes wait in a queue until they are converted, so that a slow webhook holds up
 only the watches that need it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence

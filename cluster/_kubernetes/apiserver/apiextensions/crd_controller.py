@@ -3,8 +3,6 @@
 Every apiserver runs it on its own watch cache; the first one to write wins. Source: apiextensions-apiserver's naming,
 establishing and finalizing controllers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

@@ -3,8 +3,6 @@
 The table is rebuilt on the first use after a definition has changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

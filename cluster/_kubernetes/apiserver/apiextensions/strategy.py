@@ -3,8 +3,6 @@
 Source: Kubernetes, "Extend the Kubernetes API with CustomResourceDefinitions".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._base.errors import StatusError

@@ -1,7 +1,5 @@
 """One request in the audit log, from its receipt to its answer: the only code that writes audit records."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any, ParamSpec
 

@@ -4,8 +4,6 @@ Events are written twice a second: a crash may lose the last ones. A disk error 
 is noted in the journal.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

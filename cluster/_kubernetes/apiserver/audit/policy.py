@@ -3,8 +3,6 @@
 Source: audit.k8s.io/v1, Event and Policy; Kubernetes, "Auditing".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

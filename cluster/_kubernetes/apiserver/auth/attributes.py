@@ -3,8 +3,6 @@
 Source: Kubernetes, "Authorization Overview" and "Using RBAC Authorization".
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol

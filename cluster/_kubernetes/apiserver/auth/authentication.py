@@ -4,8 +4,6 @@ ServiceAccounts' tokens are in `tokens.py`. Browsers send a token as a WebSocket
 "Authenticating", "Authenticating with Bootstrap Tokens".
 """
 
-from __future__ import annotations
-
 import csv
 import hmac
 import re

@@ -4,8 +4,6 @@ It reads the watch cache; before it refuses a token that the cache does not know
 the store. Source: Kubernetes, "Controlling Access to the Kubernetes API": client certificate, bearer token, anonymous.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Source: Kubernetes, "Authorization Overview" (any authorizer may allow, else the
 "Authenticating", "User impersonation".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._base.errors import StatusError

@@ -4,8 +4,6 @@ Source: Kubernetes, "Auto-reconciliation": missing rules and subjects are added 
 annotation rbac.authorization.kubernetes.io/autoupdate: "false" are left alone.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
 

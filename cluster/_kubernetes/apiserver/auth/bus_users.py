@@ -1,7 +1,5 @@
 """The user that a host on the bus is: components have Kubernetes' names, the command line is the administrator."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 

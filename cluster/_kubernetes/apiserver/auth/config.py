@@ -1,7 +1,5 @@
 """The configuration of authentication."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"

@@ -3,8 +3,6 @@
 Source: Kubernetes, "Roles for built-in controllers" (controller_policy.go, namespace_policy.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

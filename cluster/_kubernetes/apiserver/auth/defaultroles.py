@@ -4,8 +4,6 @@ Source: Kubernetes, "Default roles and role bindings"
 (plugin/pkg/auth/authorizer/rbac/bootstrappolicy), without those for clouds and for kinds that are not served.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

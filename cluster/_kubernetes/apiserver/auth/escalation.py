@@ -3,8 +3,6 @@
 Source: Kubernetes, "Privilege escalation prevention and bootstrapping"; messages as in its registry/rbac.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 

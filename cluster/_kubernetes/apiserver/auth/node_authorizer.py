@@ -4,8 +4,6 @@ What it may write into them is decided by `admission/noderestriction.py`. Source
 Authorization" (plugin/pkg/auth/authorizer/node).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from cluster._kubernetes.api.pod_references import objects_used_by as objects_used_by

@@ -1,7 +1,5 @@
 """The admission plugins that need the authorizers."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from cluster._kubernetes.apiserver.admission import certificates, noderestriction, serviceaccount

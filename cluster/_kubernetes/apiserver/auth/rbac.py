@@ -4,8 +4,6 @@ Rules are indexed by subject whenever one of the four kinds has changed, and ans
 Source: Kubernetes, "Using RBAC Authorization".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol

@@ -3,8 +3,6 @@
 Source: Kubernetes API, TokenRequest (pkg/registry/core/serviceaccount/storage/token.go).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -4,8 +4,6 @@ Signatures are in `cluster._kubernetes.pki.token_keys`. Source: Kubernetes, "Con
 (pkg/serviceaccount: claims.go, legacy.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

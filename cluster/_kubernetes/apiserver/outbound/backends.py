@@ -1,7 +1,5 @@
 """Says where a call of the apiserver goes, which certificates it trusts, and why it can fail."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 aiohttp's client is of no use here, since it cannot hand over a connection that has switched to any other protocol.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass

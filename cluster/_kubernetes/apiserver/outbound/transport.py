@@ -1,7 +1,5 @@
 """The connections of the apiserver's own calls. Those into the cluster pass the data path from the master's address."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os
@@ -155,7 +153,7 @@ class Transport:
         context = _tls_context(tls, self._pki) if tls else None
         try:
             sock = await self.dial(backend)
-        except (socket.gaierror, UnicodeError):
+        except socket.gaierror, UnicodeError:
             raise CallFailed("unreachable", f"dial tcp: lookup {backend.host}: no such host") from None
         except OSError as error:
             text = f"dial tcp {backend.address}: connect: {_why(error)}"
@@ -361,7 +359,7 @@ def _tls_context(tls: Tls, pki: str) -> ssl.SSLContext:
             context.load_verify_locations(f"{pki}/{tls.authority}.crt")
         else:
             context.load_default_certs()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise CallFailed("tls", "unable to load root certificates: unable to parse bytes as PEM block") from None
     try:
         if tls.client:

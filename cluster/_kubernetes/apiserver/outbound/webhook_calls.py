@@ -1,7 +1,5 @@
 """Calls admission and conversion webhooks. Each failure is noted in the journal as the event `webhook-failed`."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar

@@ -8,8 +8,6 @@ namespace controller need; CustomResourceDefinitions are complete.
     object.purge  {"namespace": "team"} -> {"found": {kind: how many}}, which are now deleted or being deleted
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any

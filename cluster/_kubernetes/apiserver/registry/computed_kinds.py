@@ -3,8 +3,6 @@
 Source: Kubernetes, registry/core/componentstatus and kube-aggregator's local APIServices.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Collection, Iterable, Mapping

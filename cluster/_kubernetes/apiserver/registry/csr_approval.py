@@ -4,8 +4,6 @@ Which users may approve is decided by `admission/certificates.py`. Source: Kuber
 pkg/registry/certificates/certificates/strategy.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -11,8 +11,6 @@ metrics in its data, and their labels are its own.
 An item is {name, value: quantity, at}.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -1,8 +1,6 @@
 """Objects that come with requests: their shape is checked, unknown fields are treated as the request's fieldValidation
 says, and the result is in the version that is stored."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

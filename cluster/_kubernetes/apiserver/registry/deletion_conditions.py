@@ -1,7 +1,5 @@
 """What holds up the deletion of a namespace, as the conditions of Kubernetes' namespace controller."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -1,8 +1,6 @@
 """Over the bus a create of Events may bring an EventList. Each Event is admitted alone and has a revision of its own,
 but their writes share a message to the store and an entry of its log."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

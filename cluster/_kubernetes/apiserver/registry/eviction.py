@@ -4,8 +4,6 @@ The disruption controller writes the number of allowed disruptions into the budg
 by a guarded write before the deletion, so that concurrent evictions cannot use the same disruption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -4,8 +4,6 @@ Objects written or applied over HTTPS have owners. A write over the bus updates 
 none to any other. Where an object is written in several versions, the fields of each entry are those of its version.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import lru_cache

@@ -4,8 +4,6 @@ An upgrade may find a Deployment whose template today's rules refuse. Without th
 replaced. A new object may therefore have the errors that its stored owner's template has, and no others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta as m

@@ -1,8 +1,6 @@
 """Validates what `cluster._kubernetes.api.validate` cannot, because it takes the compiling of CEL or the version that a
 request uses."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from cluster._kubernetes.api.field_errors import UNDECODABLE, Errors, FieldError

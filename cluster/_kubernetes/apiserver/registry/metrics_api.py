@@ -3,8 +3,6 @@
 A kubelet that does not answer has no metrics. Source: Kubernetes, metrics.k8s.io/v1beta1.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import Any

@@ -7,8 +7,6 @@ resourceVersion N     the cache, once it has reached N
 While the cache is reinitializing, a get and a page of a whole kind need the store. Other reads of the cache get 429.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 An allocation is a key in the store that must not exist before. It is created in the transaction that writes the
 Service, so that two apiservers cannot allocate one address twice."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable
 from contextlib import suppress

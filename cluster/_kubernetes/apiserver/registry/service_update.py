@@ -2,8 +2,6 @@
 goes (Kubernetes: patchAllocatedValues, dropTypeDependentFields). This comes before validation, so it accepts any shape.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from cluster._kubernetes.api.core.service_validation import has_health_port, has_node_ports, is_external

@@ -3,8 +3,6 @@
 Source: Kubernetes' registry/rest package (BeforeCreate, BeforeUpdate, BeforeDelete) and the kinds' strategies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from random import Random
@@ -154,7 +152,7 @@ def _qos_class(pod: Object) -> str:
     try:
         # Requests of the pod as a whole are defaulted from those of its containers.
         return qos_class(default(pod) if "resources" in pod["spec"] else pod)
-    except (TypeError, ValueError, AttributeError, KeyError, StatusError, UsageError):
+    except TypeError, ValueError, AttributeError, KeyError, StatusError, UsageError:
         return "BestEffort"  # malformed: refused by validation
 
 

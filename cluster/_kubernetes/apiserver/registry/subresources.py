@@ -1,7 +1,5 @@
 """The writes of the subresources status, binding, scale, finalize, resize and ephemeralcontainers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cluster._base.errors import StatusError

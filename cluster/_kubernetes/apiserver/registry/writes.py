@@ -8,8 +8,6 @@ An update starts from the cache, which may be out of date. An error, or "nothing
 object is therefore decided again on the store's (Kubernetes: GuaranteedUpdate).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

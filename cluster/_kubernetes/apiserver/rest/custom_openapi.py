@@ -3,8 +3,6 @@
 Source: Kubernetes, "Extend the Kubernetes API with CustomResourceDefinitions", "Compatibility with OpenAPI V2".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

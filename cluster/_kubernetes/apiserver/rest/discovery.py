@@ -2,8 +2,6 @@
 documents: the aggregated form and the legacy one (Kubernetes API concepts, "Discovery API").
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence

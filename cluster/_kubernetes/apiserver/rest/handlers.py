@@ -5,8 +5,6 @@ Without sockets: `server.py` hands requests in and writes answers out, tests do 
 There is one handler and no router, because all of Kubernetes' URLs have one of three shapes over a table of kinds.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """HTTP requests and responses of the API, without sockets; among the responses streams and sessions over WebSockets."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol

@@ -3,8 +3,6 @@
 Import this module only to answer a scrape: it loads prometheus_client, which no other process of the cluster needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sized
 
 from prometheus_client import CollectorRegistry, ProcessCollector

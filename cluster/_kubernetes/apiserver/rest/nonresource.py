@@ -1,8 +1,6 @@
 """Paths that name no resource: discovery, OpenAPI, /version, /metrics, health checks, and the OpenID configuration with
 which others verify ServiceAccount tokens."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -6,8 +6,6 @@ protobuf, is for kubectl before 1.27: the kinds that support a dry run on the se
 there, which `custom_openapi.py` adds.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable

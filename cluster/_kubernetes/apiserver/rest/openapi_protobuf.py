@@ -1,7 +1,5 @@
 """Encodes OpenAPI 2 in protobuf, with the field numbers of gnostic's OpenAPIv2.proto."""
 
-from __future__ import annotations
-
 import json
 import struct
 from collections.abc import Iterable, Mapping

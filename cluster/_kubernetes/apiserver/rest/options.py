@@ -1,7 +1,5 @@
 """Validates the options of a request. Kubernetes treats them as an object, so a wrong one is Invalid with its field."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ A request opens a stream, whose first item is the head of the answer: {form, sta
 further items are [channel, bytes]. What the client of a session sends comes in messages of the kind `HTTP_INPUT`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from functools import partial

@@ -3,8 +3,6 @@
 Source: Kubernetes, "Authorization Overview", "Determine the request verb".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._kubernetes.api.selectors import parse_field_selector

@@ -9,8 +9,6 @@ Source: Kubernetes API concepts, "Resource URIs".
     /api  /api/v1  /apis  /apis/apps  /apis/apps/v1          discovery
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Protocol

@@ -3,8 +3,6 @@
 Plain counters, because each request pays for them; `metrics` turns them into Prometheus' text at a scrape.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Sized

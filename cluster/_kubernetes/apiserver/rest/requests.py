@@ -4,8 +4,6 @@ Source: Kubernetes API concepts, "API verbs"; the queries are those of
 meta/v1 ListOptions, CreateOptions, UpdateOptions, PatchOptions and DeleteOptions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -350,7 +348,7 @@ def parse_timeout(text: str) -> float:
             continue
         try:
             seconds += float(number) * (0.001 if letter == "\0" else units[letter])
-        except (ValueError, KeyError):
+        except ValueError, KeyError:
             raise bad_request(f"invalid timeout {text[:32]!r}") from None
         number = ""
     if number not in ("", "0") or seconds < 0:

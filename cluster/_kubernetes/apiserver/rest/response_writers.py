@@ -1,7 +1,5 @@
 """Writes responses to aiohttp's connections: whole, in chunks, as streams, or as sessions over WebSockets."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable, Mapping

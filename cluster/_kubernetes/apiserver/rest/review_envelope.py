@@ -1,8 +1,6 @@
 """Treats the request and the answer of a review like those of any other create: it decodes the whole object, reports
 unknown fields, and gives the answer its metadata."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """Kinds that are never stored: reviews of authentication and authorization, and metrics of nodes and pods."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 

@@ -1,7 +1,5 @@
 """Declares the fields of reviews, and validates access reviews (Kubernetes: pkg/apis/authorization/validation)."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.field_errors import ROOT, UNDECODABLE, Errors, FieldError, Path, at
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import Registry, Struct

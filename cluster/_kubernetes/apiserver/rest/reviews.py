@@ -1,8 +1,6 @@
 """The status of a review: SelfSubjectReview, TokenReview, SubjectAccessReview and its variants, SelfSubjectRulesReview.
 The same authenticator and authorizers decide as for requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -98,7 +96,7 @@ def _unreadable_selectors(asked: Mapping[str, Any]) -> Iterator[str]:
         selector = asked.get(name) or {}
         try:
             parse(selector.get("rawSelector", ""))
-        except (StatusError, UsageError, ValueError):
+        except StatusError, UsageError, ValueError:
             yield f"spec.resourceAttributes.{name} ignored due to parse error"
         known = ("In", "NotIn") if name == "fieldSelector" else ("In", "NotIn", "Exists", "DoesNotExist")
         usable = [

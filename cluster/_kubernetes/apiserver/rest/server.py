@@ -1,7 +1,5 @@
 """The HTTPS server of one apiserver: TLS, connections, timeouts and limits, and the requests as they are read."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import socket
@@ -62,7 +60,7 @@ class AlertFlushingSSLObject(ssl.SSLObject):
         if self._handshake_error is None:
             try:
                 return super().do_handshake()
-            except (ssl.SSLWantReadError, ssl.SSLWantWriteError):
+            except ssl.SSLWantReadError, ssl.SSLWantWriteError:
                 raise
             except ssl.SSLError as error:
                 self._handshake_error = error

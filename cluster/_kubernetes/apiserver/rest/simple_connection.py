@@ -4,8 +4,6 @@ At the first one that is not, aiohttp gets the connection for good, with every b
 the answer that is not simple, such as a watch or a long list, aiohttp gets that too, and so nothing is handled twice.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field

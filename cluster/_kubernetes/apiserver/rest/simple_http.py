@@ -4,8 +4,6 @@ Nothing is refused here. A message that is not understood completely gives None,
 refuse (`simple_connection.py`).
 """
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Iterator, Mapping, Sequence

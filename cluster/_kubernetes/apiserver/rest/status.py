@@ -3,8 +3,6 @@
 Source: Kubernetes API conventions, "Response Status Kind".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._base.errors import StatusError

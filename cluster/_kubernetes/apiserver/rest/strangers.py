@@ -5,8 +5,6 @@ can reach the port. So the strangers share an allowance of bytes, beyond which a
 429. Known senders take nothing from it, and cannot be crowded out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Posts to webhooks over HTTPS."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 from urllib.parse import quote, urlsplit

@@ -1,7 +1,5 @@
 """Delivers changes to the watches that select them. An event is encoded once for each form, not for each watch."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import count

@@ -11,8 +11,6 @@ the store has yet to reach, and the cache passes for fresh, since it is not behi
 revisions as compacted ends the watch, and so has the cache filled again.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from heapq import heappop, heappush

@@ -1,7 +1,5 @@
 """Concurrent reads of one value share one request."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar

@@ -9,8 +9,6 @@ A request whose own time is shorter ends then, with 504. etcd's client repeats t
 store returns in time.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

@@ -8,8 +8,6 @@ encryption.discard     {"key": key} -> {"deleted": ["secrets/default/x"]}: all t
 encryption.unreadable  {} -> {why: ["Secret default/x"]}, from the cache, so that it needs no majority
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass

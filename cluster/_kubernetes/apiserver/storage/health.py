@@ -1,7 +1,5 @@
 """Whether this apiserver can use the store now: the check `store` of /livez, /healthz and /readyz."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

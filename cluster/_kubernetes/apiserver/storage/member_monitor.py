@@ -4,8 +4,6 @@ Under kubeadm an apiserver knows only its own machine's member, which forwards r
 client sends them to the leader itself. So a request first waits here until that member could have forwarded it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

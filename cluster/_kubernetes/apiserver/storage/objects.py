@@ -1,7 +1,5 @@
 """Objects in the store: one key for each, written by a transaction that requires the state on which it was decided."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, partial
@@ -263,7 +261,7 @@ def _decode_custom(
         kind = key_for(obj["kind"], obj["apiVersion"])
     except DecryptionError as error:
         return StoreEvent("", name, revision, None, place, str(error))
-    except (WireError, KeyError, TypeError, AttributeError):
+    except WireError, KeyError, TypeError, AttributeError:
         return None
     return StoreEvent(kind, name, revision, obj, place, size=len(value)) if type(obj.get("metadata")) is dict else None
 

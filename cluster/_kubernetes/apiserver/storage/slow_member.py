@@ -4,8 +4,6 @@ Our client sends each request to the leader. etcd's client sends it to the membe
 when it has the result itself. So a request waits here for both steps, which store/_slow_disk/delays.py reckons.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar

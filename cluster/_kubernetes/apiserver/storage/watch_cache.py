@@ -8,8 +8,6 @@ used last stay decoded. The others are kept as the store's bytes, which take a f
     Rule 3: the window of a kind moves only with changes of that kind.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections import deque
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The memory of a cloud controller: what the cloud last answered for each key, and when to ask it again."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Runs the cloud's controllers on the master that holds their Lease."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field, replace
 

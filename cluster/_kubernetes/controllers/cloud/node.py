@@ -1,7 +1,5 @@
 """Asks the cloud about nodes that are new or not Ready, and believes it: a Node without an instance is deleted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta, views

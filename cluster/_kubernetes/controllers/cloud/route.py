@@ -1,7 +1,5 @@
 """Keeps a route of the cloud to the pods of each node, and the node's condition NetworkUnavailable."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

@@ -1,7 +1,5 @@
 """Gives each Service of type LoadBalancer a balancer of the cloud. A finalizer keeps the Service until that is gone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

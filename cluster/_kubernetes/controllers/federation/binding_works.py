@@ -1,7 +1,5 @@
 """Keeps one Work in each target cluster of a binding, and gathers what the members report of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

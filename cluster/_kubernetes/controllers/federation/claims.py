@@ -1,7 +1,5 @@
 """Decides which policy places an object of the hub (a template), and how that claim is written on the object."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._kubernetes.api import meta

@@ -4,8 +4,6 @@ The hub measures the silence on its own monotonic clock, from the start of its m
 compares timestamps only for equality, so the clocks of the two clusters need not agree.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A Cluster that is deleted stays until its member has removed the copies of its W
 Cluster's finalizers away. The Works of a namespace without a Cluster then lose theirs, and the copies stay.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

@@ -1,7 +1,5 @@
 """Probes a member, and writes its Cluster's status: the condition Ready, its version, its kinds and its resources."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass

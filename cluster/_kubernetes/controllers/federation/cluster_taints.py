@@ -1,7 +1,5 @@
 """Taints a Cluster: with NoSchedule while it is not Ready, and under failover as the ClusterTaintPolicies say."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 

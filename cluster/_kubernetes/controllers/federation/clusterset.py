@@ -5,8 +5,6 @@ NAMESPACE.NAME, and its endpoints as EndpointSlices. The annotation SERVICE has 
 key of the Service in each of them.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

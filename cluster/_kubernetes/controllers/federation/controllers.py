@@ -1,7 +1,5 @@
 """The list of a federation's controllers."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from cluster._base.config import FederationSettings

@@ -1,7 +1,5 @@
 """Judges whether a copy in a member is healthy, and makes the entry for its Work's `status.manifestStatuses`."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.batch.status_rules import has_condition
 from cluster._kubernetes.api.kinds import KINDS, kind_key

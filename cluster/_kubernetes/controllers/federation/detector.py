@@ -4,8 +4,6 @@ A binding belongs to its template, so the garbage collector deletes it with the 
 stays as it is, and so do the copies in the members. A key is KIND/NAMESPACE/NAME of a template.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterator
@@ -167,7 +165,7 @@ def depends_on(binding: Object) -> list[str]:
     try:
         listed = json.loads(meta.annotations_of(binding).get(DEPENDENCIES, "[]"))
         keys = [_key_of(each) for each in listed if kind_key(each) in KINDS]
-    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):  # it was edited; the next write mends it
+    except ValueError, TypeError, KeyError, AttributeError, RecursionError:  # it was edited; the next write mends it
         return []
     return [key for key in keys if key.split("/")[1] == meta.namespace_of(binding)]
 

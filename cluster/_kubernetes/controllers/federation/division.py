@@ -1,7 +1,5 @@
 """Divides replicas among clusters, by fixed weights or by the room that the clusters have."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction

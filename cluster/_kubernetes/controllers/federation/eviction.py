@@ -6,8 +6,6 @@ eviction is taken back when its cause is gone. All times are counted on the mono
 first saw their cause, so they begin anew with each term.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

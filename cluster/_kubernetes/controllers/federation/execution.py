@@ -5,8 +5,6 @@ in the hub, and has the copy's version or uid as its precondition. A copy is del
 to be deleted, never because its Work is missing, and the finalizer goes only after a live read of the member.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """Explains where a template of the hub is and why, with the detector's and the scheduler's own functions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

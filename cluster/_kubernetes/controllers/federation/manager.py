@@ -7,8 +7,6 @@ Revisions of two clusters cannot be compared, so a standby with warm caches coul
 that.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress

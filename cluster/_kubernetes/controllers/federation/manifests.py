@@ -1,7 +1,5 @@
 """Turns a template of the hub into the manifest for one member."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.batch.validation import expected_labels
 from cluster._kubernetes.api.kinds import kind_key

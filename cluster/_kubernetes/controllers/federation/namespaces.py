@@ -1,7 +1,5 @@
 """Propagates the hub's namespaces to every member, without a policy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta

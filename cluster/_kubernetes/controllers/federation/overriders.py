@@ -1,7 +1,5 @@
 """Carries out the overriders of one rule of an OverridePolicy on a manifest."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator
@@ -142,7 +140,7 @@ def _field(manifest: Object, overrider: Object) -> Object:
             document = _patched(document, each["operator"], each["subPath"], each.get("value"))
     except Unfit as error:
         raise Unfit(f"in the document at {path}, {error}") from None
-    except (ValueError, RecursionError, UsageError):
+    except ValueError, RecursionError, UsageError:
         raise Unfit(f"the string at {path} is not {language.upper()}") from None
     if language == "json":
         return _set(manifest, path, json.dumps(document, ensure_ascii=False, sort_keys=True, separators=(",", ":")))

@@ -1,7 +1,5 @@
 """Applies the OverridePolicies and ClusterOverridePolicies that select a manifest and its cluster."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -4,8 +4,6 @@ A policy has no status, and the objects and clusters that it names may come late
 is reported once for as long as it lasts. A key is KIND/NAMESPACE/NAME of a policy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

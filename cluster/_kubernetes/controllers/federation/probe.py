@@ -1,7 +1,5 @@
 """The requests that find out whether a member is healthy, and whether a cluster still has its data."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from contextlib import suppress

@@ -1,8 +1,6 @@
 """A federation's controller as a value. Unlike an ordinary one, it can watch kinds that it learns of while it runs,
 and it can read and write a member."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Merges a manifest with its copy in a member, so that an update keeps what that member owns."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 
@@ -58,7 +56,7 @@ def merged(wanted: Object, copy: Object) -> Object:
     if retain := _RETAINERS.get(kind_key(copy)):
         try:
             retain(result, copy)
-        except (KeyError, TypeError, AttributeError):  # the member refuses a manifest of that shape, and says why
+        except KeyError, TypeError, AttributeError:  # the member refuses a manifest of that shape, and says why
             return result
     return result
 

@@ -1,7 +1,5 @@
 """Runs one controller of a federation with the queue, workers and backoff of the controller manager."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import ExitStack
 from functools import partial

@@ -4,8 +4,6 @@ Divided replicas are placed again only for a cause (`is_due`), so a member that 
 itself. Everything else follows the clusters as they change.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -89,7 +87,7 @@ def _placement_changed(binding: Object) -> bool:
 
     try:
         applied = relevant(json.loads(meta.annotations_of(binding)[APPLIED_PLACEMENT]))
-    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
+    except ValueError, TypeError, KeyError, AttributeError, RecursionError:
         return True
     return applied != relevant(binding["spec"]["placement"])
 

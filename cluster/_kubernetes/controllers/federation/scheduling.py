@@ -1,7 +1,5 @@
 """Decides to which clusters a binding goes, and says why: filters, then spreading, then the division of replicas."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace

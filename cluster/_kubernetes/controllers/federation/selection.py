@@ -1,7 +1,5 @@
 """Says which objects a policy's resource selectors match, and which clusters its affinities match."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cluster._kubernetes.api import meta

@@ -1,7 +1,5 @@
 """Reports a member's exported Services to the hub, and writes the conditions of their ServiceExports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

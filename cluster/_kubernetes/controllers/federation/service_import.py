@@ -4,8 +4,6 @@ behind its address, and the EndpointSlices of all exporting members.
 kube-proxy and kube-dns need nothing else. The endpoints of another member count only while the hub finds it Ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Chooses, among the clusters that have passed the filters, as many as a policy's spreadConstraints ask for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._kubernetes.api.meta import Object

@@ -1,7 +1,5 @@
 """Reads from a template what its placement depends on: its replicas, their requests, and the objects that they use."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import quantity, views
 from cluster._kubernetes.api.kinds import kind_key, lookup
 from cluster._kubernetes.api.meta import Object, namespace_of

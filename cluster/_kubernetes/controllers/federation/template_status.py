@@ -1,7 +1,5 @@
 """Computes the status of a template in the hub from the items of its binding's `aggregatedStatus`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

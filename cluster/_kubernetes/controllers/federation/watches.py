@@ -1,7 +1,5 @@
 """The informers on one cluster, which controllers may start and leave at any time, and the view over two clusters."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 from collections.abc import Callable, Hashable, Mapping

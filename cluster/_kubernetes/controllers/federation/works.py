@@ -1,7 +1,5 @@
 """Builds Works and reads them. A Work holds one manifest, and lies in the hub's namespace for one member."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator, Mapping
 

@@ -4,8 +4,6 @@ A write is repeated as the change that it made, and not as the object that it se
 and later applies the same file with more replicas. Without the first write, the second one only scales.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Carries out an order of `of_cluster.py` in a simulation, which is a copy of the cluster's or a new one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any

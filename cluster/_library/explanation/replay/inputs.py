@@ -1,7 +1,5 @@
 """The inputs of a simulated cluster or run as values: each fault with its end, and each other write of a user."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from operator import attrgetter, itemgetter

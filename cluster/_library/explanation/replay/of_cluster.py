@@ -4,8 +4,6 @@ The cluster's process keeps a sleeping copy of itself from before some of its bu
 Such a copy makes the replay. Without one, this process repeats the log of inputs from the seed up to that burst.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any

@@ -4,8 +4,6 @@ An `await` for the effect of a fault that is left out would otherwise delay all 
 mean another member. The run is simulated once as it was, to learn those inputs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from dataclasses import replace

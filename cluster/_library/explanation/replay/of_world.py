@@ -1,7 +1,5 @@
 """Replays a cluster of `Cluster.simulated`: a new world boots its spec, and gets its inputs again."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._base.config import ClusterSpec

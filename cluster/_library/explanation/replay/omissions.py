@@ -1,7 +1,5 @@
 """Finds what a replay has to leave out or to take back, so that a root is gone and all else stays."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from random import Random

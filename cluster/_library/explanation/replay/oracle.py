@@ -1,7 +1,5 @@
 """Asks questions of replays. One replay answers all of them, and none is made twice."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 

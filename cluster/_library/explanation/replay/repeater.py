@@ -1,7 +1,5 @@
 """Carries inputs out in a simulated world, each at the time that it had in the original."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
 from contextvars import Context

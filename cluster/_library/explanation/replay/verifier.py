@@ -8,8 +8,6 @@ Say that worker-1 loses power, and its kubelet is killed too. The node is NotRea
 without both. Both are then roots, and a delay that was also in force drops out of the set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import reduce

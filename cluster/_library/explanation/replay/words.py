@@ -1,7 +1,5 @@
 """Words the results of replays."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from cluster._experiments.why.answer import Root

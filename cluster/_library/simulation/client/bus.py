@@ -1,7 +1,5 @@
 """A program's host on the bus of a simulated cluster. Each message that it sends is an input of the simulation."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The library sleeps and sets time limits through asyncio, in a loop that may be i
 public methods of that loop are wrapped, for as long as a clock is in use there.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

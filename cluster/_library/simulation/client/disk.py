@@ -1,7 +1,5 @@
 """The disk of a simulated host, for a look from another process."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cached_property
 

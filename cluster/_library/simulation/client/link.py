@@ -4,8 +4,6 @@ The cluster's time stands still from each message that it sends until this progr
 do, and when its next timer is due. A task that something else has woken first asks the cluster to hold its time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools
@@ -109,7 +107,7 @@ class Link:
                 else:
                     await self._loop.create_unix_connection(lambda: self.protocol, str(self._layout.control))
                     self._mention_repetition_later()
-        except (FileNotFoundError, ConnectionRefusedError):
+        except FileNotFoundError, ConnectionRefusedError:
             raise self.why_lost() from None
         self._unwrap = clock.wrap(self._loop)
         answer: Mapping[str, Any] = await self.call("follow", token=self._token)
@@ -202,7 +200,7 @@ class Link:
             return
         try:
             self._begin_turn(call_blocking(self._layout.control, "hold", token=self._token))
-        except (UsageError, OSError):
+        except UsageError, OSError:
             self._lost()
 
     def _end_turn_if_idle(self) -> None:
@@ -258,7 +256,7 @@ class Link:
             return self._now
         try:
             return float(call_blocking(self._layout.control, "ping")["now"])
-        except (UsageError, OSError):
+        except UsageError, OSError:
             return self._now
 
     def add_timer(self, timer: Timer) -> None:

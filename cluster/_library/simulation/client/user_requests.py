@@ -4,8 +4,6 @@ A read of a stopped cluster asks the apiserver's cache, so that a look does not 
 of the user's actions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any

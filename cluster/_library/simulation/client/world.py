@@ -1,7 +1,5 @@
 """The `World` of a simulated cluster that another process runs."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

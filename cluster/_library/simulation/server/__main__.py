@@ -3,8 +3,6 @@
 LOCK is the descriptor that holds the folder's lock, and READY that of a pipe on which it reports that it serves.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -3,8 +3,6 @@
 What serves them takes a third of the process's memory, so it is loaded with the first connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 

@@ -3,8 +3,6 @@
 The outputs for a request are {head}, any number of {part}, and {end}, which has the error or None.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ A copy sleeps on a pipe, and ends when that closes. Woken, it forks again, and i
 files of the cluster only grow or are replaced whole, so a link to each and its size bring them back.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

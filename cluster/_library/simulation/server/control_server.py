@@ -14,8 +14,6 @@ It has the supervisor's operations (`cluster/_world/proc/supervisor/control_serv
     send, note, note-fault, action, spec: inputs without an answer (`simulation.py`)
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

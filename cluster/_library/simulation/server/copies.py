@@ -5,8 +5,6 @@ order it forks again, so it stays as it was, and its child writes no file of the
 process that could serve the cluster has ended, because that closes the pipe which they watch.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import select

@@ -8,8 +8,6 @@ For example, a leader gets a write and sends an append to each follower, and eac
 the write. The leader's next heartbeat comes from a timer, and so does not.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from cluster._experiments.execution.chosen_requests import Request

@@ -7,8 +7,6 @@ kubectl names its run in a header, and Helm makes all requests of a run on one c
 operator that never ends. So the writes on its connection are one command only until a user does something else.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping

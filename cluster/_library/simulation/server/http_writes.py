@@ -1,7 +1,5 @@
 """Reads the details of a user's write from its HTTP request, which `time save` needs to repeat it."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from cluster._base.errors import StatusError

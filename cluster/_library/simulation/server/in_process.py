@@ -4,8 +4,6 @@ Its time passes only while that loop has nothing else to do. So what the program
 but the times at which they were started, and starting them again at those times repeats the run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterator, Mapping

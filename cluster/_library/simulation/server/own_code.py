@@ -4,8 +4,6 @@ A host reads its file at each boot. A repetition from the seed therefore runs to
 a checkpoint goes on with the code that the hosts had then. Either can surprise the user, so both are reported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Decides how far a simulated cluster's time may go. It is given the real time, and reads no clock."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import inf
 

@@ -5,8 +5,6 @@ does, message for message, until the user changes something. The time stops at e
 the entries `say`, and further ones that come with their times, such as the steps of a finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextvars import Context
 from typing import Any

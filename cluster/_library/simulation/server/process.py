@@ -7,8 +7,6 @@ A repetition that is interrupted ends where it is. The other outcome is then the
 which `back` has left, or that which `redo` was on its way to.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

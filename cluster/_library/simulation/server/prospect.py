@@ -1,7 +1,5 @@
 """Answers the question `choices`: what a user can choose now, and what has become of the earlier choices."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from cluster._experiments.execution.chosen_requests import is_member

@@ -1,7 +1,5 @@
 """Remembers the latest arrivals and decisions, to which a step back leads."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection
 

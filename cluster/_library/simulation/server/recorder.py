@@ -1,7 +1,5 @@
 """Writes a simulation's records into the files that a cluster of processes has, and keeps their digest."""
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import os

@@ -1,7 +1,5 @@
 """A simulated world that takes its orders as messages, in the supervisor's protocol. Only inputs change it."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from contextlib import suppress

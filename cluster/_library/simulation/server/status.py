@@ -1,7 +1,5 @@
 """Answers the supervisor's operations that only look. They change nothing in the simulation, so they are no inputs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Makes a user's choices in a simulated cluster, and says why one is not possible."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

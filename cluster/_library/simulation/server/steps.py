@@ -4,8 +4,6 @@ Two further steps let a user see messages while they are under way. One goes to 
 hosts finish their *reaction* to what has just happened, such as a sync and a reply, but lets no message arrive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Copies the chosen simulated messages to readers such as `logs --journal --follow`, as processes do."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """One run of a simulation from its seed, with the log of its inputs and the files that it writes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path

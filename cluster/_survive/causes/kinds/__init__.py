@@ -7,8 +7,6 @@ subject    the workload of a cause, with what patches are made of
 The other modules have the causes. To add one, write its class and list it here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from cluster._survive.application.model import Workload

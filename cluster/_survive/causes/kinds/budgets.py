@@ -1,7 +1,5 @@
 """Causes that lie in PodDisruptionBudgets."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.application import placement

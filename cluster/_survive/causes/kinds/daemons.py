@@ -1,7 +1,5 @@
 """Causes for which nodes lack the pod of a DaemonSet, or keep its old one."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from cluster._kubernetes.api.meta import Object

@@ -1,7 +1,5 @@
 """What one run has shown of one workload, in the terms that causes ask about."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Harm that no manifest prevents, and harm of which the cause is not known."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from cluster._survive.application.model import Ref, notices_hangs

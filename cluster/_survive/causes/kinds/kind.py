@@ -1,7 +1,5 @@
 """What every kind of cause consists of: its evidence, its words, and its mend."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import ClassVar, Literal, NamedTuple

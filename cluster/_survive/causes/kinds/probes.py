@@ -4,8 +4,6 @@ A probe that can never pass takes a whole Service down, so a patch asks only wha
 liveness probe asks, or a page that the user's real container has served.
 """
 
-from __future__ import annotations
-
 import math
 
 from cluster._kubernetes.api.meta import Object

@@ -1,7 +1,5 @@
 """Causes that lie in how a program calls another. Only real containers show them, and no manifest mends them."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from cluster._survive.causes.kinds.evidence import Call

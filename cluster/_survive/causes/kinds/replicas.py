@@ -1,7 +1,5 @@
 """Causes that lie in there being only one pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 

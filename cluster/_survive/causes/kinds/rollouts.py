@@ -1,7 +1,5 @@
 """Causes that lie in a rollout's strategy, or that keep a rollout from ending."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api import views
 from cluster._survive.application import daemons, placement
 from cluster._survive.application.model import Ref

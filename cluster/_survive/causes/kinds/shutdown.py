@@ -1,7 +1,5 @@
 """Causes that lie in how a pod ends."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator

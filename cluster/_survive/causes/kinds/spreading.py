@@ -1,7 +1,5 @@
 """Causes that lie in all pods being in one place."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """Says why a workload does not start even without a fault."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The workload of a cause, with what its words and patches are made of."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.meta import Object

@@ -1,7 +1,5 @@
 """Causes that lie in how a Service chooses among its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from cluster._survive.application.model import Service

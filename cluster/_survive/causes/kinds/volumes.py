@@ -1,7 +1,5 @@
 """Causes that lie in where a disk can be used. No patch touches a claim, because Kubernetes lets none be changed."""
 
-from __future__ import annotations
-
 from cluster._survive.application.disks import disks_of
 from cluster._survive.application.model import Application, Ref, Workload
 from cluster._survive.causes.kinds.evidence import Case

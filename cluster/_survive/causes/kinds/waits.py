@@ -1,7 +1,5 @@
 """Causes that lie in a wait which the manifest makes far longer than Kubernetes' default."""
 
-from __future__ import annotations
-
 import math
 
 from cluster._base.config import PROFILES

@@ -1,7 +1,5 @@
 """Causes that need no fault: something leads nowhere, admits no client, or does not start."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Renders a report as the data of `survive.json`. Files are named as they lie beside it."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Renders a report as one HTML page. It has no script, and nothing of the user's objects but names."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cluster._base.printable import printable

@@ -1,7 +1,5 @@
 """Renders the findings as SARIF 2.1.0, from which a code host shows them at their lines in a pull request."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable
 from typing import Any, NamedTuple

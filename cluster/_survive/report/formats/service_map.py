@@ -1,7 +1,5 @@
 """Lays out the map of an application's Services: the entrances on the left, and what each needs to its right."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import pairwise

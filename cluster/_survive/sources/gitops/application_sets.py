@@ -1,7 +1,5 @@
 """Makes the Applications of an ApplicationSet whose generators need no cluster."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Turns the sources of an Argo CD Application into installations."""
 
-from __future__ import annotations
-
 import glob
 import os
 import re

@@ -1,7 +1,5 @@
 """Finds on the disk what a declaration names: a path of this repository, another repository, or a published chart."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re
@@ -183,7 +181,7 @@ def _remotes(top: Path) -> set[str]:
         if (git / "commondir").is_file():
             git /= (git / "commondir").read_text("utf-8").strip()
         settings = (git / "config").read_text("utf-8")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return set()
     return set(map(_name_in, re.findall(r"^\[remote [^\[]*?^\s*url\s*=\s*(\S+)", settings, re.MULTILINE)))
 

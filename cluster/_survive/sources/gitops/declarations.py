@@ -1,7 +1,5 @@
 """Recognises the objects that declare installations, and reads their fields, which nothing has validated."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """Joins what the user's paths declare with what was read directly, and says what is left for the guess."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

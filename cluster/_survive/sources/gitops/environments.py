@@ -1,7 +1,5 @@
 """Tells whether declarations are for several clusters or environments."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path

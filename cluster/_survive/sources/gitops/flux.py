@@ -1,7 +1,5 @@
 """Turns Flux's Kustomization and HelmRelease into installations."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Renders what declarations install, and then what the declarations among those objects install."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

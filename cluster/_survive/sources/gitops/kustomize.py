@@ -1,7 +1,5 @@
 """Runs kustomize as Flux and Argo CD do: with their edits of a folder's kustomization, or on the output of a chart."""
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

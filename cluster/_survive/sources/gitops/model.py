@@ -1,7 +1,5 @@
 """An installation as Flux or Argo CD makes it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

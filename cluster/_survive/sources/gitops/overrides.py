@@ -1,7 +1,5 @@
 """Lays the user's --values, --set and --release over the charts that declarations install."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path

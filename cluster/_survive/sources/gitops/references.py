@@ -1,7 +1,5 @@
 """Looks up the objects that Flux's declarations refer to: sources, ConfigMaps and Secrets."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable
 

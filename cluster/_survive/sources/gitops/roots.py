@@ -1,7 +1,5 @@
 """Finds the declarations of a folder that no other leads to, and checks that they are those of one cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Fills the parameters of an ApplicationSet into its templates, in both of its styles."""
 
-from __future__ import annotations
-
 import json
 import re
 import tempfile

@@ -1,7 +1,5 @@
 """Replaces variables as the `postBuild` of a Flux Kustomization does."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

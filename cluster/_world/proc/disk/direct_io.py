@@ -8,8 +8,6 @@ A log that is written rarely uses sectors instead, since a heartbeat fills only 
 not, because a device with larger sectors of its own has to read before it can write a part of one.
 """
 
-from __future__ import annotations
-
 import errno
 import mmap
 import os

@@ -8,8 +8,6 @@ A reserved file has zeros up to its reserved size. They are written, not only al
 changes no metadata, and the tail can hold nothing else.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -1,8 +1,6 @@
 """One open file of a host's disk: the data that waits in this process, what a thread writes, and whether it has
 failed."""
 
-from __future__ import annotations
-
 import errno
 import os
 from concurrent.futures import Future

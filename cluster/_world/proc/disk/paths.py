@@ -1,7 +1,5 @@
 """The folder of a host's disk: the paths of its files, and syncing folders so that names are durable."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A host's disk for a look from outside: whatever its reader would repair or write leaves the files as they are."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cluster._world.proc.disk.paths import DiskPaths

@@ -8,8 +8,6 @@
 A request that fails is answered by {errno, text, what}.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

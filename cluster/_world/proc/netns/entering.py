@@ -1,7 +1,5 @@
 """Moves a process with one thread into the network namespace of a pod or a node."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Starts a program of the user's in the network namespace of a machine."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Mapping, Sequence

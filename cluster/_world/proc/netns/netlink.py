@@ -4,8 +4,6 @@ Capstan speaks netlink itself. It needs only nine kinds of message, and `ip` or 
 loaded for them.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

@@ -6,8 +6,6 @@ A node routes, and has no bridge. Only routing checks that a packet comes from i
 a container with NET_ADMIN cannot pass for another pod.
 """
 
-from __future__ import annotations
-
 import ctypes
 import fcntl
 import os

@@ -4,8 +4,6 @@ The fork server starts it and ends with it. It is a process of its own because o
 return to the machine's network. It is no target of faults.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import selectors

@@ -1,7 +1,5 @@
 """Finds out whether this machine allows a private pod network, by making one."""
 
-from __future__ import annotations
-
 import socket
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The ports of a cluster that the data path cannot offer to the user's machine."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

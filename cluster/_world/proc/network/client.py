@@ -1,7 +1,5 @@
 """Connections over the data path for the cluster's own processes, which are not intercepted."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

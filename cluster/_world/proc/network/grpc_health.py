@@ -1,7 +1,5 @@
 """Calls grpc.health.v1.Health/Check over one HTTP/2 connection, for kubelets' probes and for a run's clients."""
 
-from __future__ import annotations
-
 import asyncio
 import struct
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Starts a program whose calls on sockets wait for an `Interceptor` in this process."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

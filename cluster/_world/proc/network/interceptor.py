@@ -13,8 +13,6 @@ by a generator, which yields its questions to the data path and is resumed with 
 It runs in these processes because it must be an ancestor of the program whose calls it answers.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import selectors

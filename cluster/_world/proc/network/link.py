@@ -1,7 +1,5 @@
 """The interceptor's connection to the data path. Nothing here waits for a data path that is away."""
 
-from __future__ import annotations
-
 import errno
 import os
 import select

@@ -10,8 +10,6 @@
 A client keeps the source address that the kernel gives it, so servers see 127.0.0.1 or ::1.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

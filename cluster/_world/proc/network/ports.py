@@ -1,7 +1,5 @@
 """The ports that this machine lets the cluster bind."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os
@@ -26,7 +24,7 @@ def unprivileged_start() -> int:
     """The first port that any user may bind."""
     try:
         return int(_LIMIT.read_text())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return USUAL_LIMIT
 
 
@@ -35,7 +33,7 @@ def ephemeral_ports() -> range:
     """Returns the ports that the kernel gives to clients."""
     try:
         first, last = map(int, _LIMIT.with_name("ip_local_port_range").read_text().split())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         first, last = 32768, 60999
     return range(first, last + 1)
 

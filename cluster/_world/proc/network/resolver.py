@@ -1,7 +1,5 @@
 """Asks kube-dns over the data path, for the cluster's own processes."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from pathlib import Path

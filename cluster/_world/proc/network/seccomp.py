@@ -4,8 +4,6 @@ See seccomp_unotify(2) and pidfd_getfd(2). The process that answers must be an a
 This is no sandbox.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import fcntl
@@ -247,7 +245,7 @@ def receive(listener: int) -> SystemCall | None:
     buffer = bytearray(_NOTIFICATION.size)
     try:
         fcntl.ioctl(listener, _RECEIVE, buffer)
-    except (FileNotFoundError, InterruptedError):
+    except FileNotFoundError, InterruptedError:
         return None
     id, thread, _, number, _, _, *arguments = _NOTIFICATION.unpack(buffer)
     return SystemCall(listener, id, thread, _NAMES.get(number, ""), tuple(arguments), number)

@@ -1,7 +1,5 @@
 """Addresses and messages as system calls have them in memory, and facts about an intercepted socket."""
 
-from __future__ import annotations
-
 import errno
 import select
 import socket

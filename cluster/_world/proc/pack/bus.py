@@ -1,7 +1,5 @@
 """The bus of a guest: its own name, ids, journal and faults, on the sockets of its pack."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from cluster._world.host import Envelope

@@ -1,7 +1,5 @@
 """What the guests of a pack share: its sockets, its event loop and its line to the supervisor."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any

@@ -6,8 +6,6 @@
 Each order is answered by `done`, in their order.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 

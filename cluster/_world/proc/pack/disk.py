@@ -1,7 +1,5 @@
 """The disk of a guest. Files that stand for containers (`VOLATILE`) are in the pack's memory, and written whole."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

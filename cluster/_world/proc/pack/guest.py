@@ -1,7 +1,5 @@
 """One boot of a host in a pack: what `child.py` is for a host with a process of its own."""
 
-from __future__ import annotations
-
 import logging
 import os
 import signal

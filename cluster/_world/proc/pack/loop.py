@@ -1,7 +1,5 @@
 """An event loop inside another one, which can be paused, killed and made to drift alone. It has no sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from asyncio import Handle, TimerHandle, events

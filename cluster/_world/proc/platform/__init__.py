@@ -12,8 +12,6 @@ Code that runs on both asks `IS_LINUX`. It compares `sys.platform` itself only a
 because mypy understands nothing else. A simulated cluster loads this module, so it imports no other part of this world.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -13,8 +13,6 @@ All lie below the ports that kernels give to outgoing connections. Nodes, pods a
 API, and nothing listens at those.
 """
 
-from __future__ import annotations
-
 from cluster._base.addresses import API_PORT, BALANCER, KUBELET_PORT, machine_ip, split_machine
 from cluster._world.proc.platform import IS_LINUX
 

@@ -3,8 +3,6 @@
 The layouts are those of XNU's `bsd/sys/resource.h` and `osfmk/mach/mach_time.h`.
 """
 
-from __future__ import annotations
-
 import ctypes
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The options of sockets that Linux and macOS spell differently, or set differently."""
 
-from __future__ import annotations
-
 import socket
 import struct
 import sys

@@ -10,8 +10,6 @@ exec, if that comes within PATIENCE; until then it still seems to be root. A cha
 `seteuid`, succeeds without effect.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import mmap
@@ -96,7 +94,7 @@ class Identities:
     def answer(self, call: SystemCall) -> None:
         try:
             self._answer(call, _Caller.of(call.thread))
-        except (OSError, IndexError):  # it has ended, or has made a user namespace of its own without a map
+        except OSError, IndexError:  # it has ended, or has made a user namespace of its own without a map
             call.answer(-errno.EPERM)
 
     def _answer(self, call: SystemCall, caller: _Caller) -> None:

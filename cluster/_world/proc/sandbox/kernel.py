@@ -1,7 +1,5 @@
 """The system calls for namespaces, mounts and capabilities that `os` lacks. Each raises OSError."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import signal

@@ -9,8 +9,6 @@ two the program says `+` with the number of its seccomp listener, or `-` with an
 so that the caller knows it before it can end. The socket closes when the program has started.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import importlib

@@ -5,8 +5,6 @@ read-only. One that it has too is merged by an overlay, which writes into the co
 over a folder with mounts below it, as / is: there the same two rules are applied one level down.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 import tempfile

@@ -1,7 +1,5 @@
 """Makes and joins the namespaces of containers, and gives a program its user."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

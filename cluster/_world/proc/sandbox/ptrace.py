@@ -1,7 +1,5 @@
 """Stops a thread of another process, and has it make a system call. See ptrace(2). Functions raise OSError."""
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

@@ -1,7 +1,5 @@
 """Mounts a container's root, its devices and its volumes, in the first process of the container."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

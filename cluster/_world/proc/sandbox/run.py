@@ -1,7 +1,5 @@
 """Runs one command in a container outside of any cluster, as RUN in a Dockerfile does."""
 
-from __future__ import annotations
-
 import os
 import selectors
 import shutil

@@ -2,8 +2,6 @@
 
 A server that has no mount for it may answer with the reason."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

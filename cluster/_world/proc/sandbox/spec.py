@@ -1,7 +1,5 @@
 """What a container is to look like. The kubelet sends it to the fork server as plain data."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds out whether this machine lets an ordinary process make containers, by trying."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

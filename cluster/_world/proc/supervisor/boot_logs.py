@@ -1,7 +1,5 @@
 """Knows which part of a host's log file each of its last two boots has written, so that a kubelet can serve it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path

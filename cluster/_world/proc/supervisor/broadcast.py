@@ -3,8 +3,6 @@
 `transport/network_state.py` has the messages.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from dataclasses import replace

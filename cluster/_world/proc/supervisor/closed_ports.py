@@ -3,8 +3,6 @@
 They cannot ask the real kernel, which refuses for a machine that is off too, and never for a host in a pack.
 """
 
-from __future__ import annotations
-
 from cluster._world.proc.supervisor.broadcast import Broadcaster
 from cluster._world.proc.supervisor.registry import HostRecord
 

@@ -1,7 +1,5 @@
 """A command that the fork server starts: for `exec`, probes and hooks, and for the clients of a workload."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

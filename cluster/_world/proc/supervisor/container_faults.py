@@ -4,8 +4,6 @@ Nothing here waits: stress and tracing happen in processes of their own, and the
 begun. The memory and the disk of a stress are only counted, so that no amount can fill the user's machine.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import selectors

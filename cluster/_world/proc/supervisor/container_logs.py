@@ -4,8 +4,6 @@ A full LOG becomes LOG.1, the next one LOG.2 and so on; the oldest are removed. 
 file cannot be taken away from a process that has it open without losing lines.
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 from contextlib import suppress

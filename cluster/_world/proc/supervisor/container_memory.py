@@ -5,8 +5,6 @@ it first. A look at every container is costly, so a cheap look at the machine's 
 grown by more than that.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

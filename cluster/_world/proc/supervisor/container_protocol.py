@@ -19,8 +19,6 @@ A request that fails is answered by {id, error: "ENOENT: ..."} with the name of 
 use, ESRCH for an unknown one, and EINVAL for a malformed request.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 from collections.abc import Mapping

@@ -7,8 +7,6 @@ Each container leads a session and a process group of its own. When the leader e
 and so are processes that have left it: by the kernel in a PID namespace, and elsewhere by `strays.py`.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re
@@ -676,5 +674,5 @@ def _answer(peer: SelectorConnection, request: Message, answer: Message) -> None
 def kill_group(pid: int) -> None:
     try:
         os.killpg(pid, signal.SIGKILL)
-    except (ProcessLookupError, PermissionError):
+    except ProcessLookupError, PermissionError:
         return

@@ -5,8 +5,6 @@ answer {req, ok: ...} or {req, error: {message, place, remedy, status}}. Message
 (`network_state.py`) and events.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os
@@ -88,7 +86,7 @@ def call_blocking(path: Path, op: str, *, timeout: float = 30.0, **fields: Any) 
         sock.settimeout(timeout)
         try:
             sock.connect(str(path))
-        except (FileNotFoundError, ConnectionRefusedError):
+        except FileNotFoundError, ConnectionRefusedError:
             raise _not_up(path) from None
         sock.sendall(encode_frame({"op": op, "req": 1, **fields}))
         reader = FrameReader()
@@ -168,7 +166,7 @@ class ControlClient:
         loop = asyncio.get_running_loop()
         try:
             await loop.create_unix_connection(lambda: client.protocol, str(path))
-        except (FileNotFoundError, ConnectionRefusedError):
+        except FileNotFoundError, ConnectionRefusedError:
             raise _not_up(path) from None
         return client
 

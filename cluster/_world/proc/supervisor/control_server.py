@@ -30,8 +30,6 @@ Operations, each {op, req, ...} -> ok:
     wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

@@ -4,8 +4,6 @@ All that is made lies in one folder below this process's own cgroup, and only co
 version 2 the groups are threaded, because a cgroup that has processes itself can have no other children with limits.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterable
@@ -58,7 +56,7 @@ def _is_delegated_by_user(cgroup: str) -> bool:
             timeout=_SYSTEMCTL_TIMEOUT,
             check=False,
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return False
     # The path is compared too, because a cgroup elsewhere can have the name of one of this manager's units.
     return {"Delegate=yes", f"ControlGroup={cgroup}"} <= set(answer.stdout.splitlines())

@@ -1,7 +1,5 @@
 """The supervisor's events: written to its journal and its log, and kept for clients that wait for them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Mapping

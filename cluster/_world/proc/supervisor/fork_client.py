@@ -1,7 +1,5 @@
 """The supervisor's connection to the fork server, which has the messages (fork_server.py)."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable

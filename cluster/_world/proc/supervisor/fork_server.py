@@ -15,8 +15,6 @@ The supervisor's requests come over a socketpair (control_protocol.py):
     event: {event: container | container-exited, id, machine, pid}
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 import signal

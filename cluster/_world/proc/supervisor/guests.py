@@ -1,7 +1,5 @@
 """Pauses and ends the programs of `run-on` together with their machines."""
 
-from __future__ import annotations
-
 import os
 import signal
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Stopping and booting a process takes time, and a fault in the cluster's store outlasts all processes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import asdict

@@ -5,8 +5,6 @@ there: its size and nanoseconds since 1970 (`nodes/_runtime/logtimes.py` reads t
 times.
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 import struct

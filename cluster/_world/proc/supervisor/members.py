@@ -1,7 +1,5 @@
 """Takes the members of a federation into the supervisor's world, and out of it."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Nodes may state more memory than this machine has, so the largest container also ends before they fill the machine.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

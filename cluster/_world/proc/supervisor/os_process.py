@@ -4,8 +4,6 @@ Only Linux has PDEATHSIG. Elsewhere a process ends when its control socket close
 which most commands never reach.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import resource
@@ -114,7 +112,7 @@ def state_of(pid: int) -> str:
     if IS_LINUX:  # asked about every host for each directive, which takes psutil twice as long
         try:
             text = Path(f"/proc/{pid}/stat").read_bytes()
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             return ""
         return _STATES.get(text.rpartition(b") ")[2][:1], "sleeping")
     import psutil
@@ -200,6 +198,6 @@ def core_times(pid: int) -> CoreTimes | None:
     try:
         with open(f"/proc/{pid}/schedstat", "rb", buffering=0) as statistics:
             ran, waited, _ = statistics.read(99).split()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return CoreTimes(int(ran) / 1e9, int(waited) / 1e9)

@@ -1,7 +1,5 @@
 """The supervisor of a cluster whose workers are in packs (`cluster/_world/proc/pack`): orders in place of signals."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections import defaultdict, deque

@@ -5,8 +5,6 @@ that it is up, and the log. If the socket closes before, the process ends. This 
 first that `launch.py up` needs.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """The supervisor's records of hosts, machines, addresses and boots, and the configuration of a cluster's processes."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import socket

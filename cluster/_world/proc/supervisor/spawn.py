@@ -5,8 +5,6 @@ first two inherit their descriptors, because macOS can lose one that is closed w
 14669).
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Tells a supervisor that is stopped from one that is slow: by its state in the kernel, never by the time it takes."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from typing import Any

@@ -4,8 +4,6 @@ No host can measure that alone. A leading scheduler hardly waits, while its rene
 store's members, which have more work and so wait most of the time.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 

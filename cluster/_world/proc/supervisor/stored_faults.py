@@ -4,8 +4,6 @@ The supervisor is no client of the cluster, so it starts a program that is. Thes
 too, so a file lists them for the next supervisor.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

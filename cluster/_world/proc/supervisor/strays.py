@@ -4,8 +4,6 @@ They are known by a variable that they have inherited: the folder of their conta
 its environment is ended only by `down`, as a descendant of the fork server.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -3,8 +3,6 @@
 It restarts nothing by itself: it reports that a process has ended.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal
@@ -111,7 +109,7 @@ class Supervisor:
             await self.boot(record)
             if record.failure:
                 raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
-        except (OSError, UsageError):
+        except OSError, UsageError:
             await self.remove(name, keep_disk=True)
             raise
         return record
@@ -150,7 +148,7 @@ class Supervisor:
             protocol.send({**self.host_settings(record), "target": record.target, "config": dict(record.config)})
             log = str(self.layout.log(record.name))
             record.pid = (await self.fork.call("spawn", fds=(child_end.fileno(),), name=record.name, log=log))["pid"]
-        except (OSError, UsageError):  # there is no process
+        except OSError, UsageError:  # there is no process
             self._change(record, "dead")
             self._disconnect(record)
             raise

@@ -1,7 +1,5 @@
 """Announces the readers of messages to all processes (`transport/tap.py`). A tap ends with its reader's connection."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Imports are a fifth of what a short run costs. The clusters share nothing else: 
 a fresh copy of this process. The template ends when its socket closes.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Callable, Mapping

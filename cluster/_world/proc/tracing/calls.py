@@ -1,7 +1,5 @@
 """A system call at whose entry a traced thread has stopped. Functions raise OSError when the thread has ended."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import struct

@@ -4,8 +4,6 @@ Programs read the clock in the vDSO, without a system call. While a fault lasts,
 make one, and the tracer answers it. The offset is never written into the program: without a tracer its clock is right.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

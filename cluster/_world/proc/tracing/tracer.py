@@ -6,8 +6,6 @@ A message {pids} with a descriptor is about a program that has not begun yet: th
 begin by writing to the descriptor.
 """
 
-from __future__ import annotations
-
 import ctypes
 import fcntl
 import os
@@ -253,9 +251,9 @@ class _Tracer:
         self._undiverted.discard(thread)
         try:
             clock.divert(thread, bool(self._clocks))
-        except (ProcessLookupError, FileNotFoundError):
+        except ProcessLookupError, FileNotFoundError:
             return
-        except (OSError, AttributeError):
+        except OSError, AttributeError:
             self._out_of_reach(self._clocks, "a program reads the clock in a vDSO that cannot be changed")
 
     def _let_go(self, threads: Collection[int]) -> None:
@@ -377,7 +375,7 @@ def _asks_for_another_id(call: Call) -> bool:
     ids = "uid_map" if kind == identity.USER else "gid_map"
     try:
         present = int(Path(f"/proc/{call.thread}/{ids}").read_bytes().split()[0])
-    except (OSError, IndexError):
+    except OSError, IndexError:
         return False
     asked = [argument & 0xFFFFFFFF for argument in call.arguments[:count]]
     return asked[0] != 0xFFFFFFFF and not set(asked) <= {0xFFFFFFFF, present}
@@ -386,7 +384,7 @@ def _asks_for_another_id(call: Call) -> bool:
 def _in_the_way(thread: int) -> bool:
     try:
         return clock.is_in_the_way(thread)
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return False
 
 

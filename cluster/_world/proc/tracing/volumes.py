@@ -1,7 +1,5 @@
 """Finds out whether a system call is about a file in a volume, and which kind of call it is."""
 
-from __future__ import annotations
-
 import os
 import struct
 from collections.abc import Iterator, Mapping

@@ -6,8 +6,6 @@ The traps of ZMQ_FD: it signals edges (commands, not messages). So a socket must
 later without a signal. `getsockopt(EVENTS)` and a failed `recv` process commands; a failed `send` may not.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

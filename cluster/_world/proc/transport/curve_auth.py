@@ -5,8 +5,6 @@ peers.
 a thread. Without keys a `CurveAuth` is no more than ZeroMQ's context.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

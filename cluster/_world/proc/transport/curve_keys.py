@@ -3,8 +3,6 @@
 The files have ZeroMQ's format (zmq.auth): Z85 in a few lines of text.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 

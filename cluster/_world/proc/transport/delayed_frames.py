@@ -7,8 +7,6 @@ Frames are released in the order of those times. A timer for each frame would no
 milliseconds, so two messages that a `bandwidth` has put 0.2 ms apart could swap.
 """
 
-from __future__ import annotations
-
 import asyncio
 import struct
 from collections.abc import Callable

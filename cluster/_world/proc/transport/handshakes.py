@@ -6,8 +6,6 @@ ZeroMQ causes no failure event: it is a connection that ends before any of those
 Uncertain cases are not reported, so a few are missed when many connect at once.
 """
 
-from __future__ import annotations
-
 from errno import EAGAIN
 
 CLOSED_EARLY = "it closed the connection before it had shown a key"

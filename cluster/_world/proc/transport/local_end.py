@@ -1,7 +1,5 @@
 """A host's own end of its connections on the bus."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

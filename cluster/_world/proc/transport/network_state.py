@@ -20,8 +20,6 @@ even in the middle of a batch, obeys new rules from its next message on. A deliv
 comparison, since the process can be paused again at any instruction after it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import mmap
 import os
@@ -262,7 +260,7 @@ class NetworkState:
             if self.lossless:
                 self._sock.setblocking(True)
             self._sock.sendall(encode_frame(message))
-        except (BlockingIOError, OSError):
+        except BlockingIOError, OSError:
             return
 
     def _send_ack(self) -> None:

@@ -1,7 +1,5 @@
 """The connection to one peer on the bus: its DEALER, and the messages that wait until it is connected."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections import deque

@@ -4,8 +4,6 @@ The copies are not masked, so they never go to a file. A process never waits for
 out, and the reader notices that from the journal.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from functools import lru_cache

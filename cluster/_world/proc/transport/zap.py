@@ -5,8 +5,6 @@ certainly unknown. A reply of 300 ("later") leaves the peer hanging for half a m
 open). So a request is deferred, without any reply, while a newer list of keys is on its way.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Damages the files of a volume where they lie, as a failing disk or a careless hand would."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Iterator

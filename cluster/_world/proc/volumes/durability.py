@@ -1,7 +1,5 @@
 """Knows what is unsynced on one disk, and carries out a power cut. Every change has a number, its step."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator

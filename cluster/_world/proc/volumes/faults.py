@@ -1,7 +1,5 @@
 """Decides what the rules in force do to one call on a disk, and counts their hits."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ The kernel has checked permissions and followed links before a call arrives. Eac
 request, and returns the body of the answer or raises OSError.
 """
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

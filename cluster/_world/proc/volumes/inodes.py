@@ -1,8 +1,6 @@
 """Keeps the files of a disk that the kernel or an unsynced change knows. Paths begin at the working directory, the
 disk."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

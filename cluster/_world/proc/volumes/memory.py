@@ -3,8 +3,6 @@
 They lie in a tmpfs of `memory_server.py`. For containers without namespaces they lie in the volume's folder.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from contextlib import suppress

@@ -5,8 +5,6 @@ gives containers mounts of it (`sandbox/served.py`). It keeps no list: when the 
 takes the mount away, and frees the memory.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import selectors

@@ -1,7 +1,5 @@
 """The kubelet describes each volume of a container to the fork server with this value."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from cluster._world.container_rules import VolumeFault, container_label

@@ -5,8 +5,6 @@ folder of a rename, and the folder's own name, as on every file system of Linux.
 from the last to the first.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

@@ -3,8 +3,6 @@
 The file server speaks FUSE itself, so that it needs no library or mount helper on the machine.
 """
 
-from __future__ import annotations
-
 import os
 from struct import Struct
 

@@ -11,8 +11,6 @@ The added name must not stay either: a program that wrote its next version there
 A note in the scratch folder therefore lets the fork server take the first step back before it clears that folder.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

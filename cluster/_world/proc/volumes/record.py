@@ -5,8 +5,6 @@ written, and `begin` has the time at which the disk was copied. The files from b
 calls that would have made them, at the time 0.
 """
 
-from __future__ import annotations
-
 import errno
 import heapq
 import os

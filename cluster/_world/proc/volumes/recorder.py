@@ -1,7 +1,5 @@
 """Writes records (`record.py`) in a disk's file server. Every method runs under that server's lock."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import stat

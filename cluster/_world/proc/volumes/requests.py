@@ -3,8 +3,6 @@
 Several threads read, and one lock lets only one of them work at a time. A thread gives it up while the real disk syncs.
 """
 
-from __future__ import annotations
-
 import errno
 import math
 import os

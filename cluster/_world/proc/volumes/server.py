@@ -14,8 +14,6 @@ A container that starts connects to the socket in the server's folder, and gets 
 server has gone, the process serves until the last container has, so that the pages of mappings still arrive.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

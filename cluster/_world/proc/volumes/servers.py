@@ -1,8 +1,6 @@
 """Starts a file server for each disk that containers use, and talks to them. It runs in the fork server, and never
 waits. It remembers the volumes of containers that have ended too, since a fault may still reach those."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import selectors

@@ -5,8 +5,6 @@ that it has changed, so that no call takes longer in a volume with many files. W
 a recount, which runs beside the calls.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import threading

@@ -5,8 +5,6 @@ append replaces nothing, and costs only the header. A log that has grown long go
 changes count as one, and each block is saved only once. So a log is never much larger than its file.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

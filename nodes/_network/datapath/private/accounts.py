@@ -1,7 +1,5 @@
 """Finds the account behind a client on the machine's loopback. See sock_diag(7)."""
 
-from __future__ import annotations
-
 import socket
 import struct
 

@@ -1,7 +1,5 @@
 """Says what each packet in the fabric is: a new connection, a server's answer, or a client's datagram."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from dataclasses import dataclass

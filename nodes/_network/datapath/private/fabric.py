@@ -3,8 +3,6 @@
 The data path itself stays on the machine's network. It gets these sockets from the process that holds the namespaces.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

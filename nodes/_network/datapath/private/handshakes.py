@@ -4,8 +4,6 @@ A SYN that may pass waits until the server has accepted, and is then handed to a
 and the client's kernel repeats it. So `connect` is refused, hangs and takes its time as on a network.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reads and writes the few IPv4 packets that the data path handles itself."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from typing import NamedTuple

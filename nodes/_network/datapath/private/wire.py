@@ -4,8 +4,6 @@ No private address is ever dialled on the machine's own network. A socket of tha
 that `_on_machine` returns.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

@@ -1,7 +1,5 @@
 """Commands of the command line, as they are typed, told to a simulated cluster."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable
 from contextlib import nullcontext

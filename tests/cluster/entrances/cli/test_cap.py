@@ -1,7 +1,5 @@
 """`launch.py cap` on stores of its own: what it prints, what it writes, and what it refuses."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """`check`, from the words on the command line to the exit status."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The built-in commands on kinds that are defined while the cluster runs."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """The fault commands on a cluster that only records what is done to it: targets, messages, and what stays in force."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """`placement`: the scheduler's reasons in text and as data."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Where a field stands in a file, and how objects become text."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

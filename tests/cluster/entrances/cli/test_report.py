@@ -1,7 +1,5 @@
 """`launch.py report` on folders: whole ones, halves, and none."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

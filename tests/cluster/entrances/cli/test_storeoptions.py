@@ -1,7 +1,5 @@
 """`up --store-option`: names as in scenario files, values that members would start with, kept with the cluster."""
 
-from __future__ import annotations
-
 import dataclasses
 from pathlib import Path
 

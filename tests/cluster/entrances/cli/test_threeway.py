@@ -1,7 +1,5 @@
 """Client-side apply: what was applied and is not wanted any more goes; what others have set stays."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._kubernetes.api.patch import apply

@@ -1,7 +1,5 @@
 """Timers are set alike by `up`, scenarios and Python, are kept by a stored cluster, and reach every component."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from dataclasses import asdict, fields, replace

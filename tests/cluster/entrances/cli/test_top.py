@@ -1,7 +1,5 @@
 """`top` against apiservers whose kubelets measure what a test says."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """What is typed: targets, generators, manifests; each mistake is named with its place."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

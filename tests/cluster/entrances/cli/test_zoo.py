@@ -1,7 +1,5 @@
 """The command `zoo`: output, exit status, errors, and what it does in an installation without the tests."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """An executor without processes: tasks are done when they are asked for, in this one."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 

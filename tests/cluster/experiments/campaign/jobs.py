@@ -1,7 +1,5 @@
 """Jobs with known faults, for campaigns to run: what they do with a seed is said by their arguments."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """What a campaign makes of results, without processes."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

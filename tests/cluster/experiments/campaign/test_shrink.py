@@ -1,7 +1,5 @@
 """Shrinking stories: exactly, on a predicate; and a real one, of an engine that is not linearizable."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs written by hand for the tests of checks: operations, faults, watch events and journal events."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

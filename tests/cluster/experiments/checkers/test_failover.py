@@ -1,7 +1,5 @@
 """Failover: a new leader, or a lost node's pods on other nodes, in time."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 from typing import Any
 

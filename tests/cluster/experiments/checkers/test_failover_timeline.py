@@ -1,7 +1,5 @@
 """The failover clock follows a lost node's pods, and nothing that happens to the workload for other reasons."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._base.config import Timing

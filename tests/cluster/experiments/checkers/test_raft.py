@@ -1,7 +1,5 @@
 """Raft's safety properties on journals written by hand."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

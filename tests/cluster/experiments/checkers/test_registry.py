@@ -1,7 +1,5 @@
 """The registry, options, and the verdict over a run."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

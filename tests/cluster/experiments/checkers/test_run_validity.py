@@ -1,7 +1,5 @@
 """Faults that took effect, and the steady state."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Short scenarios for tests, made in Python and run in the sim, completely or with an interruption."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,8 +1,6 @@
 """Every action of a timeline in the sim: it takes effect, has evidence, and is undone even if the run is
 interrupted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Amounts in targets ("up to 40% of workers"), and pods selected by namespace and several labels."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """The CAP experiment in the sim: raft and eventual keep their promises with every seed; raftos has none to keep."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._experiments.execution.cap.clients import spec_of, start_store

@@ -1,7 +1,5 @@
 """Conditions on a running cluster are true, false or unknown."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any

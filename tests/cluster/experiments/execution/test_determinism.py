@@ -1,7 +1,5 @@
 """A seed determines the whole run: the digest is the same in another process and with another PYTHONHASHSEED."""
 
-from __future__ import annotations
-
 import os
 import subprocess  # noqa: TID251  # another interpreter is another process
 import sys

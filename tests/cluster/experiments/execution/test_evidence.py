@@ -1,7 +1,5 @@
 """The proof that a fault took effect: confirmed, not confirmed, or nothing to hit."""
 
-from __future__ import annotations
-
 from cluster._experiments.execution.evidence import confirm_faults
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.history.run import InjectedFault, LinkCount

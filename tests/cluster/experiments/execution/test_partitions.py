@@ -1,7 +1,5 @@
 """The shapes of partitions are those of Jepsen: which machines still receive messages from which."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """A run's folder is loaded as it was written, also if the run is incomplete; errors name the damaged file."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import replace

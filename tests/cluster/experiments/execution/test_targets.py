@@ -1,7 +1,5 @@
 """Targets are resolved to hosts and machines at the moment of the fault."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from random import Random

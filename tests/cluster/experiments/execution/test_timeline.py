@@ -1,7 +1,5 @@
 """When the entries of a timeline begin, how often they are repeated, and the outcome of `await`."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """A run's folder has a journal in the format of Chaos Toolkit."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every type of workload: its operations succeed, and its checks hold in a healthy cluster and through a failover."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Histories in files: what is written comes back, Jepsen's are read, and what makes no sense is named."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Collecting operations and their file."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._base.errors import UsageError

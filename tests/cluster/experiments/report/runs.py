@@ -3,8 +3,6 @@
 Each run is made once for all tests.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """Results of operations, lost writes and latencies of the CAP experiment, for small histories."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._experiments.history.record import NEVER, Operation

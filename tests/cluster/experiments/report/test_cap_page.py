@@ -1,7 +1,5 @@
 """The CAP page shows the values of the reports, loads nothing, and draws each operation once."""
 
-from __future__ import annotations
-
 import re
 from html.parser import HTMLParser
 

@@ -1,7 +1,5 @@
 """The journal of a run in the format of Chaos Toolkit."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

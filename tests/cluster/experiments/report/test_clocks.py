@@ -1,7 +1,5 @@
 """Failover of pods: the lost node, its workloads, the measured times and the comparison with the prediction."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

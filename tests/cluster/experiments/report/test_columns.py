@@ -1,7 +1,5 @@
 """Columns of numbers can be packed and unpacked without loss."""
 
-from __future__ import annotations
-
 from array import array
 
 import pytest

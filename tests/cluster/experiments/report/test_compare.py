@@ -1,7 +1,5 @@
 """The comparison of two runs shows all differences and nothing else."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The layout of diagrams for violations."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Hosts over time, faults as bands, and the data of a page."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Percentiles and rates over time."""
 
-from __future__ import annotations
-
 import math
 
 from hypothesis import given

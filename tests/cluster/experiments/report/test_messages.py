@@ -1,7 +1,5 @@
 """Messages assembled from the journal's records, and their counts."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

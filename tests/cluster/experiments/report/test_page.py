@@ -1,7 +1,5 @@
 """The text of the report page; that it loads nothing and escapes all texts of a run."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import cache

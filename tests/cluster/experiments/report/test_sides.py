@@ -1,7 +1,5 @@
 """Availability and staleness on each side of a partition."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

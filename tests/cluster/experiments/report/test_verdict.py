@@ -1,7 +1,5 @@
 """Verdicts as data, as JUnit XML and as lines of text."""
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Must not make what the reader would refuse: a target that the cluster does not have, a name that is taken.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

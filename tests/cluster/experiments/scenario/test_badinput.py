@@ -1,7 +1,5 @@
 """Scenario files that are wrong: each with the one line that tells it."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._base.errors import UsageError

@@ -1,7 +1,5 @@
 """Chaos Mesh's resources as timelines, and what is told of fields that have no counterpart."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Experiments of Chaos Toolkit, written and read: ours without loss, and of others told with its place what is lost."""
 
-from __future__ import annotations
-
 import json
 import sys
 import warnings

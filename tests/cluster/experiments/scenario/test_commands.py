@@ -1,7 +1,5 @@
 """`launch.py scenario`: list, show, check, convert, schema."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Conditions as they are written, and what is said of those that say nothing."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

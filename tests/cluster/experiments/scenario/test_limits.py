@@ -1,7 +1,5 @@
 """A number that would keep a run from ending is refused when the file is read, with its place and the limit."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._experiments.scenario.actions import ACTIONS

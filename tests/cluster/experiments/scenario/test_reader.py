@@ -1,7 +1,5 @@
 """A scenario file, every construct of it, and what is told of a file that is wrong."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What is written is read again as the same, and whatever is read never ends in a traceback."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The tables of the language are in step with what is built on them: workloads, options, docs, schema, stories."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import fields

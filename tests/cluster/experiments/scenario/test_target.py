@@ -1,7 +1,5 @@
 """Targets as they are written, and what is said of those that cannot be meant."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._base.errors import UsageError

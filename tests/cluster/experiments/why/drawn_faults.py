@@ -3,8 +3,6 @@
 Every target is a plain name, so that a fault strikes the same host in a run that has lost the other faults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from random import Random
 from typing import Any, NamedTuple

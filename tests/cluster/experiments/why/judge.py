@@ -6,8 +6,6 @@ Each seed draws a run with several faults, and asks about each replaced pod, mar
 confirmed if the same happens with only the faults that it names, and does not happen without faults.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

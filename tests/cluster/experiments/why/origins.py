@@ -5,8 +5,6 @@
 Without names it plays every shipped scenario that can run in that world and needs no real images.
 """
 
-from __future__ import annotations
-
 import subprocess  # noqa: TID251 - a run on real processes is played by the command
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Finds a run's replaced pods, marked nodes and new leaders in its history, without the explainer or its records."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

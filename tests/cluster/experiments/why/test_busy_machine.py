@@ -1,7 +1,5 @@
 """`why`, `status` and `doctor` name a busy machine where it was measured, and never for what a fault may have done."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Objects that the tests of this folder start from, and how the tests look at them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.defaults import default

@@ -1,7 +1,5 @@
 """Defaults, those of the schema and those that depend on other fields."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The table of built-in kinds."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._base.errors import UsageError

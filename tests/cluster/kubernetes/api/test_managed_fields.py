@@ -1,7 +1,5 @@
 """Field ownership: server-side apply, updates, and sets of fields."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from typing import Any
 

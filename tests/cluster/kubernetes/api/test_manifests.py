@@ -1,7 +1,5 @@
 """The shipped manifests are valid, and a misspelt field in them is found."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

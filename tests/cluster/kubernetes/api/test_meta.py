@@ -1,7 +1,5 @@
 """Metadata: timestamps, keys, owners, conditions, copies."""
 
-from __future__ import annotations
-
 import uuid
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """The three kinds of patch: examples, those of RFC 7386 too, and properties against a simple model."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

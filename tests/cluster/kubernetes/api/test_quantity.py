@@ -1,7 +1,5 @@
 """Quantities, compared with Decimal arithmetic, and their canonical forms."""
 
-from __future__ import annotations
-
 from decimal import Decimal, localcontext
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """The language of the schema tables: types, defaults, errors, descriptions."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Selectors: their grammar, and what they match, compared with a simple model."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The columns of `kubectl get`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Validation rules: objects with one mistake each, and the error for it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

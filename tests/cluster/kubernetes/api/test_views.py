@@ -1,7 +1,5 @@
 """What the fields of pods and nodes mean."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

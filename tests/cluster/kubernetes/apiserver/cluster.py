@@ -1,7 +1,5 @@
 """A simulated cluster of fake stores and real apiservers, and clients on it; for the tests of shells."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Must not be clever: what it stands in for has tests of its own. It is here so th
 refuse reads or lose an answer, on purpose and at a certain moment.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 Must not fake anything below the client.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Admission and allocation by table; the hub's index against asking everybody."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Network
 from random import Random
 from typing import Any

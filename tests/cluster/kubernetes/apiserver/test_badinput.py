@@ -1,7 +1,5 @@
 """Malformed bodies on every verb: refused as the sender's mistake, and nothing is harmed."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Malformed requests of every verb on a real apiserver and store: each is answered, and none does harm."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

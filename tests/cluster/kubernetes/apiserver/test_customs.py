@@ -1,7 +1,5 @@
 """Kinds defined at run time, on the bus: from the definition to the objects, and back to nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from typing import Any

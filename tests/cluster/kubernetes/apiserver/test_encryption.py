@@ -1,7 +1,5 @@
 """Secrets in the store: encrypted there, plain for those who may read them, and what happens without the key."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Awaitable, Callable

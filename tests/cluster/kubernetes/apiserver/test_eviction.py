@@ -1,7 +1,5 @@
 """Evictions: what a disruption budget allows, what it refuses and in which words, and that nobody takes one twice."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

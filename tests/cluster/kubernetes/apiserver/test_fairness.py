@@ -1,7 +1,5 @@
 """Seats, turns and refusals by table, without a clock; and that nobody starves, by hypothesis."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """An apiserver that misbehaves as its host says: slow, refusing, wrong, standing still, leaving events out."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """What a served object has that nobody wrote, what is refused and in which words, what the server prints: for real."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A kind is one entry of the table (and its fields in the schema): an apiserver serves it like those it came with."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Seats, watches and the audit log at the second door, on an apiserver in the sim."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

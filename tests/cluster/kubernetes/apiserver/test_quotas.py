@@ -1,7 +1,5 @@
 """Quotas on apiservers in the sim: those at the same time never use more than there is, and what fails uses nothing."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Lists, pages and watches on the real store: snapshots, 410, resource versions, bookmarks, selector transitions."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

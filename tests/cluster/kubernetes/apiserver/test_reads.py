@@ -1,7 +1,5 @@
 """list and watch over the bus: freshness, pages, transitions, bookmarks, 410, lagging members."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Apiservers on a real three-member store: what the tests with a fake one take for granted."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Questions that are shared: nobody is answered by one that was sent before they asked."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

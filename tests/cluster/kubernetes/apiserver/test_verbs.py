@@ -1,7 +1,5 @@
 """The verbs, end to end over the simulated bus: what a client sees."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Writes on the real store: the stories of the fake one again, and races of two apiservers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Watches while apiservers die and the store changes its leader: nothing lost, nothing twice, nothing backwards."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

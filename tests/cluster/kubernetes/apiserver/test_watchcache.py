@@ -1,7 +1,5 @@
 """The watch cache against a twin that keeps a whole copy of everything for every revision."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The cache never goes back in time, in whatever order watch events and responses arrive."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The client: failover, retries, Events."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Leader election: the rules, and never two leaders under partitions, crashes and pauses."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 from typing import Any

@@ -2,8 +2,6 @@
 
 The exception is a paused leader in a profile that is not lenient."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import itertools

@@ -1,7 +1,5 @@
 """Informers over real apiservers: they end up with the store's state, and never go back in time."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Informers on real stores and apiservers, one of which lags."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

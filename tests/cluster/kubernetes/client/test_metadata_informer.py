@@ -1,7 +1,5 @@
 """The informer for the metadata of all kinds; purging a namespace."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The work queue, by examples and against a simple model with a sorted list."""
 
-from __future__ import annotations
-
 from random import Random
 
 from hypothesis import given

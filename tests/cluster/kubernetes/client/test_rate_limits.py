@@ -1,7 +1,5 @@
 """A client keeps its rate as client-go does, and a wait for a token is neither a failure nor a way past the fence."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

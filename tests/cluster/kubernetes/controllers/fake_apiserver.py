@@ -1,8 +1,6 @@
 """A small apiserver in memory with all that controllers rely on: revisions, preconditions, uids, finalizers, grace
 periods. `log` has the events of a watch."""
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Callable
 from typing import Any, TypeVar

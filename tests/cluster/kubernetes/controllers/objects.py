@@ -1,7 +1,5 @@
 """Objects for the controllers' tests, and a view of them: the real cache, filled by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 from typing import Any

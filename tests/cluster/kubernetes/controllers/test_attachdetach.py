@@ -1,7 +1,5 @@
 """Attachments: one node at a time, detached only when the kubelet has released the volume, or by force."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api import meta

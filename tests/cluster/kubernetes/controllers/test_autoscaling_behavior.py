@@ -1,7 +1,5 @@
 """How fast an autoscaler may change the number of pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.defaults import default

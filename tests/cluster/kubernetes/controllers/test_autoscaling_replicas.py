@@ -1,7 +1,5 @@
 """How many pods a metric needs: tables of use, target, missing and unready pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Every plan is bounded, whatever number a user writes. Work is counted in lines executed, never in seconds."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import contextmanager
 

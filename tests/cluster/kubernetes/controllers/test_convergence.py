@@ -2,8 +2,6 @@
 actions of a plan, and lost responses: the cluster always converges to the right state.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from random import Random

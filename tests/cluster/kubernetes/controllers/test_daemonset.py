@@ -1,7 +1,5 @@
 """DaemonSet: eligible nodes, one pod each, replacement, rolling update, revisions, status."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Deployment: rollout steps, scaling, revisions, conditions, undo."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The disruption controller: how many pods there should be, how many are healthy, how many may go."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

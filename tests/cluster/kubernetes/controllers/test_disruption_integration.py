@@ -1,7 +1,5 @@
 """The disruption controller and evictions together, on real stores and apiservers: a drain never leaves too few."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.errors import StatusError

@@ -1,7 +1,5 @@
 """Endpoints and EndpointSlices: their pods, ports and conditions, and as few changes as possible."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Garbage collection, namespaces and forgotten pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

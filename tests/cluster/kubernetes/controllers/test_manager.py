@@ -1,7 +1,5 @@
 """The controller manager in the sim: real apiservers, real election, a scheduler and kubelets in a few lines."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

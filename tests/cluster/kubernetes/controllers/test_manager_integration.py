@@ -1,7 +1,5 @@
 """The controller manager on real stores and apiservers: its scenarios again, propagation policies, zones, endpoints."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

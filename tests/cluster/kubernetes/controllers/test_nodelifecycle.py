@@ -1,7 +1,5 @@
 """Node lifecycle: silence, conditions, taints, rates, zones; and what becomes of the pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

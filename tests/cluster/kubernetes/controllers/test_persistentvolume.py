@@ -1,7 +1,5 @@
 """Binding, provisioning, reclaiming, enlarging and protection of volumes and claims."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 from typing import Any

@@ -1,8 +1,6 @@
 """The controllers that need the cluster's keys: service accounts, root certificates, token Secrets, aggregated roles,
 certificate signing requests."""
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Executing plans: order, batches, failures, preconditions within one plan, live reads."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """ReplicaSet and ReplicationController: number of pods, adoption, release, order of deletion, status."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Quotas are counted anew when they should be, from live reads, and only then."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._kubernetes.controllers import resourcequota

@@ -1,7 +1,5 @@
 """Deployments on real stores and apiservers: history, deadline, and what is tried again with growing waits."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """The StatefulSet controller, look by look, on a small apiserver in memory."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any, cast
 

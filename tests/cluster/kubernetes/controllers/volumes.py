@@ -1,7 +1,5 @@
 """Claims, volumes and classes for tests, and a fake apiserver whose controllers run until nothing is left to do."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Certificates and the folder with them: contents, permissions, renewal; the kubeconfig."""
 
-from __future__ import annotations
-
 import ssl
 import stat
 from base64 import b64decode

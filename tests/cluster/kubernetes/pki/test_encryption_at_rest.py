@@ -1,7 +1,5 @@
 """Encryption at rest: format, keys, rotation, and the messages when a value cannot be decrypted."""
 
-from __future__ import annotations
-
 import base64
 import stat
 from random import Random

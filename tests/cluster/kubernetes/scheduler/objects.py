@@ -1,7 +1,5 @@
 """Nodes and pods for the scheduler's tests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 Object = dict[str, Any]

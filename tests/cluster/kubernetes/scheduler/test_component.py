@@ -1,7 +1,5 @@
 """The scheduler's shell against a real apiserver, in the simulated world."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Decisions: what keeps a pod from a node, in whose words, and which node is best."""
 
-from __future__ import annotations
-
 from collections import Counter
 from random import Random
 from typing import Any

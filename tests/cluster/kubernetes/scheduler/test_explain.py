@@ -1,7 +1,5 @@
 """Explanations: the scheduler's own verdicts on every node, and what would have to change."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

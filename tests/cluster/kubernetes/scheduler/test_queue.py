@@ -1,7 +1,5 @@
 """The order of pods, their backoff, and what wakes them."""
 
-from __future__ import annotations
-
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

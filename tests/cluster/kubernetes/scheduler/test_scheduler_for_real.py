@@ -1,7 +1,5 @@
 """The scheduler on real stores and apiservers: its stories again, three nodes that do not fit, two who both decide."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

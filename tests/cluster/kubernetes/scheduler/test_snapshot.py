@@ -1,7 +1,5 @@
 """What counts on which node, and when it stops counting."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given, settings

@@ -1,7 +1,5 @@
 """The supervisor's samples reach the hosts through the shared page, and `why` through its reasons."""
 
-from __future__ import annotations
-
 import os
 import socket
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Schedules by priority: deterministic, and they find what random latency does not."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Carries out one way of an ambush, and gives its evidence."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import nullcontext

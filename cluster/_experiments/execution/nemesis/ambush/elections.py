@@ -1,7 +1,5 @@
 """Ambushes on votes, on new leaders, and on the lease under which a leader answers reads."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._experiments.execution.nemesis.ambush.reads import across_election

@@ -1,7 +1,5 @@
 """Ambushes on entries: while they are written, when they are committed, and when a later leader overwrites them."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._experiments.execution.nemesis.ambush.elections import provoked

@@ -1,8 +1,6 @@
 """Ambushes on changes of the members. They go to the leader's raft node directly, because the admin service would
 refuse most of them while members are silent."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

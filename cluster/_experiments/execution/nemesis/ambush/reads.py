@@ -1,7 +1,5 @@
 """Reads from an old leader and from its successor, at the moments in which a wrong one would answer stale."""
 
-from __future__ import annotations
-
 import asyncio
 
 from cluster._base.errors import StatusError

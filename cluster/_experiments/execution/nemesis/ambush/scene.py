@@ -1,7 +1,5 @@
 """The steps of an ambush: waiting for a moment, cutting links, cutting the power, and undoing all of that."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ ETCD_ENDPOINTS lists the members' URLs, with commas. Client N talks only to the 
 number, so a partition that cuts that member off is not hidden by a change to another one.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from base64 import b64decode, b64encode
@@ -132,7 +130,7 @@ def _request(*, writes: bool) -> Iterator[None]:
 def _message(body: str) -> str:
     try:
         return str(json.loads(body)["message"])
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return body.strip()[:200]
 
 

@@ -7,8 +7,6 @@ Each operation is one transaction with a COMMIT of its own. An error before that
 operation had no effect, whatever became of the connection.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 It needs only Python's standard library, so you can copy it for a client of your own.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

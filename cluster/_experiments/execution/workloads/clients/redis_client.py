@@ -4,8 +4,6 @@ REDIS_URL names the server. With REDIS_SENTINELS (HOST:PORT,...), the sentinels 
 named REDIS_MASTER instead, and the URL only gives the user, password and database.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

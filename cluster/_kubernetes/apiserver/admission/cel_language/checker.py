@@ -4,8 +4,6 @@ The estimate follows the sizes that the types carry. Where a size is unknown it 
 errs towards accepting an expression.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Mapping, Sequence
@@ -145,7 +143,7 @@ class Checker:
         if name in _LITERALS and node.args[-1].form == "literal" and isinstance(node.args[-1].value, str):
             try:
                 _LITERALS[name](node.args[-1].value)
-            except (Failure, ValueError):
+            except Failure, ValueError:
                 raise CompileError(node.args[-1].at, f"invalid {name} argument") from None
         cost, size = _cost(name, types)
         return Checked(result if size is None else replace(result, size=size), cost + sum(arg.cost for arg in args))

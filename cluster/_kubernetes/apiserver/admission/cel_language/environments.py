@@ -1,7 +1,5 @@
 """The variables that expressions may use, with their types, in each place where the API takes an expression."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._kubernetes.apiserver.admission.cel_language.signatures import (

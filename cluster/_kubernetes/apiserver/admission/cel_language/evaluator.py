@@ -3,8 +3,6 @@
 An evaluation is limited in steps, not in seconds, so that a seed gives the same answer everywhere.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any

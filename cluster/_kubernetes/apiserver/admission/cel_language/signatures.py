@@ -1,7 +1,5 @@
 """Defines the static types, and the signatures with which functions are declared."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The operators and functions of the language itself, by their signatures."""
 
-from __future__ import annotations
-
 import math
 import operator
 import re
@@ -109,7 +107,7 @@ def _local(instant: Timestamp, zone: str) -> datetime:
 
     try:
         return instant.moment.astimezone(UTC if zone == "UTC" else ZoneInfo(zone))
-    except (KeyError, OSError):
+    except KeyError, OSError:
         raise Failure(f"unknown time zone {zone}") from None
 
 

@@ -1,7 +1,5 @@
 """Parses an expression into a tree. Operators become calls of functions with names such as `_+_`."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Defines the values at run time. JSON's values are Python's own; the other types of CEL are the classes here."""
 
-from __future__ import annotations
-
 import base64
 import re
 from dataclasses import dataclass

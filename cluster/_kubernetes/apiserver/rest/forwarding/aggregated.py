@@ -1,7 +1,5 @@
 """Passes the requests for an APIService's group version on to its server, in the name of their users."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver.aggregation import api_services
 from cluster._kubernetes.apiserver.aggregation.aggregator import Aggregator

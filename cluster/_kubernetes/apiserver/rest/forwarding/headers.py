@@ -1,7 +1,5 @@
 """Says which headers of a forwarded request and of its response pass, and which are added."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cluster._kubernetes.apiserver.outbound.messages import SWITCHING_PROTOCOLS, Headers, header, tokens

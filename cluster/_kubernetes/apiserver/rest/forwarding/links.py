@@ -1,7 +1,5 @@
 """Rewrites the redirects and the links of a proxied server, so that a browser that follows them stays on the proxy."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from dataclasses import dataclass

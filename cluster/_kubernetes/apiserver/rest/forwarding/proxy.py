@@ -1,7 +1,5 @@
 """Serves the subresource `proxy` of pods, Services and nodes."""
 
-from __future__ import annotations
-
 from urllib.parse import unquote
 
 from cluster._base.errors import StatusError

@@ -4,8 +4,6 @@ The addresses come from objects that users can write. So they are checked here, 
 knows the pods that really exist.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from random import Random

@@ -1,7 +1,5 @@
 """The steps that all forwarded requests share: those of the pipeline, the call, and the relay of its response."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """Serves one HTTP/2 connection. Each request has a task, and what they send in one turn of the loop is one write."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
@@ -302,7 +300,7 @@ class Http2Connection(asyncio.Protocol):
                 await response_writers.abandon(answer)
             else:
                 await answer.run(lambda data: self._write(stream, data))
-        except (CallFailed, ConnectionError, TimeoutError):
+        except CallFailed, ConnectionError, TimeoutError:
             return
         except asyncio.CancelledError:
             if isinstance(answer, StreamingResponse):  # a watch may end after any event

@@ -4,8 +4,6 @@ A client sends most headers once and then refers to them by a number. So each is
 new. The tables of the specification come from the package `hpack`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from functools import cache

@@ -1,7 +1,5 @@
 """Turns a stream's headers and body into an `HttpRequest`, and the head of an answer into a header block."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ A request is handed on when it is whole. Its limit and the listener bound what a
 windows are renewed without waiting for a handler. Priorities are ignored, as the specification allows.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Decodes a request's body by its Content-Type: JSON, YAML or Kubernetes' protobuf."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -108,7 +106,7 @@ def _repeated_in_json(body: bytes, decoded: Any) -> dict[str, str]:
 
     try:
         document = json.loads(body, object_pairs_hook=pairs)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     if not found:
         return {}

@@ -1,8 +1,6 @@
 """Content negotiation: the media type of a response from Accept, that of a body from Content-Type (RFC 9110, section
 12; Kubernetes API concepts, "Receiving resources as Tables")."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache

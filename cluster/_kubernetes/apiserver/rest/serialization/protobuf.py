@@ -8,8 +8,6 @@ Go writes a field that is not a pointer even if it is zero; it is omitted here i
 a value that the client has set.
 """
 
-from __future__ import annotations
-
 import base64
 import math
 import struct

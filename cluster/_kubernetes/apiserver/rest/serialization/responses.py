@@ -1,8 +1,6 @@
 """Encodes objects, lists, tables and watch events. An object's JSON is made once and cached with it
 (`broadcaster.encode_item`), for all clients that read it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Opens the streams of a pod (log, exec, attach, portforward) in the protocol that the client offers."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any

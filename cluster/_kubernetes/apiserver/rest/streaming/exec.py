@@ -1,7 +1,5 @@
 """exec and attach: forwards between a client's channels and the kubelet's session."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Streams a container's log from its kubelet to the client."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import Any

@@ -8,8 +8,6 @@
 Text on an error stream is the reason why there is no connection. Source: Kubernetes, KEP-4006.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress

@@ -10,8 +10,6 @@ only once it has sent a WINDOW_UPDATE or SETTINGS: kubectl's library does no flo
 Source: SPDY Protocol, Draft 3.1.
 """
 
-from __future__ import annotations
-
 import struct
 import zlib
 from collections.abc import Mapping

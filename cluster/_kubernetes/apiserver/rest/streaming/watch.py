@@ -1,7 +1,5 @@
 """Streams a watch's events to an HTTPS client until the watch times out."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Protocol
 

@@ -7,8 +7,6 @@ exec, attach and port-forward have several channels; the first byte of each mess
 A watch or a log has one, for browsers, which cannot read a response as it arrives (`stream_messages`).
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import json
@@ -65,7 +63,7 @@ def decode_frame(message: bytes | str, protocol: str) -> tuple[int, bytes]:
             raise bad_request("a message must begin with the digit of its channel")
         try:
             return int(text[0]), base64.b64decode(text[1:], validate=True)
-        except (binascii.Error, ValueError):
+        except binascii.Error, ValueError:
             raise bad_request("the message is not base64") from None
     data = message.encode() if isinstance(message, str) else message
     if not data:
@@ -78,7 +76,7 @@ def parse_terminal_size(data: bytes) -> tuple[int, int] | None:
     try:
         size = json.loads(data)
         return int(size["Width"]), int(size["Height"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
 
 

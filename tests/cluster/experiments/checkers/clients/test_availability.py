@@ -1,7 +1,5 @@
 """Availability per side of a partition."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._experiments.history.record import Operation

@@ -1,7 +1,5 @@
 """Latency percentiles and their limit."""
 
-from __future__ import annotations
-
 from cluster._legacy.adapters.unused_checks import over_time
 from tests.cluster.experiments.checkers.runs import cut, read, run, run_check
 

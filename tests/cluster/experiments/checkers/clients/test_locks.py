@@ -1,7 +1,5 @@
 """Locks and leases: mutual exclusion, and leases that last as long as granted."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Lost, phantom and duplicated writes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

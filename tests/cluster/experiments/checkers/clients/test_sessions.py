@@ -1,7 +1,5 @@
 """Session guarantees."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._experiments.history.record import Operation

@@ -1,7 +1,5 @@
 """Staleness of reads, compared with a slow search."""
 
-from __future__ import annotations
-
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """Watches of the store: order and completeness."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Observers of API objects never go back to an older version."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Each check of Kubernetes objects with a correct run and a violation. (tests/zoo finds them in whole clusters.)"""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

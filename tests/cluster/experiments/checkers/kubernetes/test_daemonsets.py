@@ -1,7 +1,5 @@
 """DaemonSets: one pod on each eligible node."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

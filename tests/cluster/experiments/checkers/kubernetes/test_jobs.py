@@ -1,7 +1,5 @@
 """Pods of Jobs are counted once, and CronJobs create one Job for each time."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

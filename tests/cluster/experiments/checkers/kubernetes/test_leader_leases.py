@@ -1,7 +1,5 @@
 """Leader election by Lease: writes of components that do not hold it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.cluster.experiments.checkers.runs import note, obj, run, run_check, seen, with_meta

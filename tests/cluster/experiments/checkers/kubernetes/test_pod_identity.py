@@ -1,7 +1,5 @@
 """Pods of one name that run at the same time, and pods that stay Terminating."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

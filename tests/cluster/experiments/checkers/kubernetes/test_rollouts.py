@@ -1,7 +1,5 @@
 """Rollouts: how many pods ReplicaSets may ask for."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

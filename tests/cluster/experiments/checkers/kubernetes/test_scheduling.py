@@ -1,7 +1,5 @@
 """Pods are bound to a node once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._experiments.checkers.kubernetes.scheduling import find_rebound_pods

@@ -1,7 +1,5 @@
 """StatefulSets: the order of their pods, and which revision a new pod gets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Locks, leases and deletes: the search against a brute-force twin, and what each model says of small cases."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

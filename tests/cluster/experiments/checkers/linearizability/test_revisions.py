@@ -1,7 +1,5 @@
 """The key space judged by its revisions, against a twin that tries every place for what is not known."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import permutations, product
 from typing import Any

@@ -1,7 +1,5 @@
 """The search against a brute-force twin, and against histories whose verdict is known."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from itertools import combinations, permutations

@@ -1,7 +1,5 @@
 """Anomalies of list-append histories: each from a case that shows it, and all against every serial order."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import permutations
 from random import Random

@@ -1,7 +1,5 @@
 """Draws the manifests of an application that is healthy on an undisturbed cluster."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Draws the changes of objects that a user makes on purpose. They may still leave a workload without its pods."""
 
-from __future__ import annotations
-
 from cluster._kubernetes.api.kinds import KINDS
 from tests.cluster.experiments.why.drawn.application import (
     DEDICATED,

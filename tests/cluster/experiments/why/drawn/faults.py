@@ -1,7 +1,5 @@
 """Draws a fault of each action that works on a simulated cluster, and the way in which it ends."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -2,8 +2,6 @@
 
 A small delay or shift of a clock is not among them, since it can decide a race such as an election."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from tests.cluster.experiments.why.drawn.application import WORKLOADS, Application

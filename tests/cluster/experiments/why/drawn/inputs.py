@@ -1,7 +1,5 @@
 """Describes an input as a value, and makes those that are one call of the Python API."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """Judges every answer about a drawn sequence by replays, and the replays by harmless inputs in the place of roots."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field, replace
 

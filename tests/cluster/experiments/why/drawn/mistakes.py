@@ -1,7 +1,5 @@
 """Draws a wrong value for one field of a manifest, and the correction that takes it back."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from tests.cluster.experiments.why.drawn.application import (

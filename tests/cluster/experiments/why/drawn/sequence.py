@@ -1,7 +1,5 @@
 """Plays one seed: it draws a cluster and an application, and then inputs and moments in a drawn order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace

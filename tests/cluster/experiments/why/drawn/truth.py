@@ -3,8 +3,6 @@
 It sends no message and lets no time pass, so it changes no run and needs no quorum. A subject that it does not name
 may still be in trouble: an isolated kubelet, for example, counts only once its node is NotReady."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 

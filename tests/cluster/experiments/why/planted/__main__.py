@@ -1,7 +1,5 @@
 """Prints a line for each case, and the totals. The exit status is 1 unless every case is right."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import traceback

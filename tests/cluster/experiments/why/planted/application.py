@@ -1,7 +1,5 @@
 """Draws a healthy application into a simulated cluster, changes it as a user would, and reads its state."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Every third cause of the list. The explainer was written without knowing these."""
 
-from __future__ import annotations
-
 from tests.cluster.experiments.why.planted.application import (
     WEB_IMAGE,
     Application,

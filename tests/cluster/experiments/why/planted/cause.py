@@ -1,7 +1,5 @@
 """What a cause states before it is planted: the question, the symptom, and the roots that are right."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Faults, of which some are several steps away from the object in question."""
 
-from __future__ import annotations
-
 from capstan import StatusError
 from tests.cluster.experiments.why.planted.application import (
     WEB_IMAGE,

@@ -1,7 +1,5 @@
 """Changes and faults that take nothing from the object in question, so that no answer may blame them."""
 
-from __future__ import annotations
-
 from tests.cluster.experiments.why.planted.application import Application, Ref, node
 
 

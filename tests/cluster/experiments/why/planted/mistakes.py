@@ -1,7 +1,5 @@
 """Mistakes in manifests."""
 
-from __future__ import annotations
-
 from tests.cluster.experiments.why.planted.application import (
     Application,
     Ref,

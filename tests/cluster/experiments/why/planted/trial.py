@@ -1,7 +1,5 @@
 """Plays one cause under one seed, and judges the answer by its values."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib import import_module

@@ -1,7 +1,5 @@
 """HorizontalPodAutoscalers: defaults, validation, columns, and conversion between v2 and v1."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

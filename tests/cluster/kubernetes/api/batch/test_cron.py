@@ -1,7 +1,5 @@
 """The schedules of CronJobs."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Jobs and CronJobs: defaults, validation and columns."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

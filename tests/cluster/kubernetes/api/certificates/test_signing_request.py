@@ -1,7 +1,5 @@
 """CertificateSigningRequests: validation and columns."""
 
-from __future__ import annotations
-
 import base64
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """NetworkPolicies and IngressClasses: defaults, validation and columns."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Roles and their bindings: defaults, validation and columns."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

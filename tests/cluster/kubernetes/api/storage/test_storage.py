@@ -1,7 +1,5 @@
 """StorageClasses, VolumeAttachments, CSIDrivers and CSINodes: defaults, validation and columns."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

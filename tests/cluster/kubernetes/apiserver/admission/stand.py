@@ -1,7 +1,5 @@
 """What the tests of admission stand on: objects, what plugins may look at, requests under review."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cluster._kubernetes.api.kinds import KINDS

@@ -1,7 +1,5 @@
 """LimitRanger by table, in Kubernetes' words."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

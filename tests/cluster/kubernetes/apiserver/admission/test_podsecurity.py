@@ -1,7 +1,5 @@
 """The Pod Security Standards by table, in Kubernetes' words, and what a namespace's labels make of them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

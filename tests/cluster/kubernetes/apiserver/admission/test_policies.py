@@ -1,7 +1,5 @@
 """ValidatingAdmissionPolicy: what is matched, what is said, within which bounds."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """ResourceQuota: what is used, what is refused, in Kubernetes' words."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

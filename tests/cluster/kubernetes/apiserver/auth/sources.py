@@ -1,7 +1,5 @@
 """Objects as the watch cache has them, for tests of what reads it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Authentication and authorization at the second door, on a real apiserver and store in the sim."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """What a kubelet may touch: its node, its pods, what these use; and what it may write into them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

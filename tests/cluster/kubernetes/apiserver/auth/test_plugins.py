@@ -1,7 +1,5 @@
 """Admission that asks for rights: roles and bindings, certificate requests, tokens in pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Roles, bindings and what comes of them: tables of who may do what."""
 
-from __future__ import annotations
-
 import pytest
 
 from cluster._kubernetes.apiserver.auth import bootstrap_roles

@@ -1,7 +1,5 @@
 """Tokens: what they say, who believes them, and when they end."""
 
-from __future__ import annotations
-
 from base64 import b64encode, urlsafe_b64encode
 from typing import Any
 

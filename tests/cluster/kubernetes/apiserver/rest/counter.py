@@ -1,7 +1,5 @@
 """An apiserver of a test's own, in the sim, with what the test wants: a caller of webhooks, an audit log, few seats."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Random requests to the HTTPS API, from valid to absurd, made from the OpenAPI documents that it serves."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass

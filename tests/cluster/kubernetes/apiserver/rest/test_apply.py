@@ -1,7 +1,5 @@
 """Server-side apply and fieldValidation through the handlers of a real apiserver on a real store in the sim."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.cluster.kubernetes.apiserver.cluster import deployment

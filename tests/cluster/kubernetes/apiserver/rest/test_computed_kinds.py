@@ -1,7 +1,5 @@
 """ComponentStatuses and APIServices: computed for each request, and read only."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from itertools import takewhile

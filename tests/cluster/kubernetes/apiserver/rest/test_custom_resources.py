@@ -1,7 +1,5 @@
 """Custom resources over HTTPS: discovery, OpenAPI, tables, patches, versions, watches."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from typing import Any

@@ -1,7 +1,5 @@
 """An object is either refused as too deep, at once and definitely, or it can be read and watched everywhere."""
 
-from __future__ import annotations
-
 from cluster._base.documents.reader import KUBECTL
 from cluster._kubernetes.api import patch
 from cluster._kubernetes.apiserver.rest.serialization import bodies

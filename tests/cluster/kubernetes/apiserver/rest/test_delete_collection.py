@@ -1,7 +1,5 @@
 """A kind has only the verbs that it has in Kubernetes, and a delete never reaches further than it was meant to."""
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 

@@ -1,7 +1,5 @@
 """GETs at the second door come from the watch cache, and are as new as the store when they are asked for."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

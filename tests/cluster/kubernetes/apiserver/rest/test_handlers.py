@@ -1,7 +1,5 @@
 """The second door's handlers on a real apiserver and a real store in the sim: what a client over HTTPS would see."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

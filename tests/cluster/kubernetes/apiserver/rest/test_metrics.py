@@ -1,7 +1,5 @@
 """/metrics, read by Prometheus' own parser: the names, types, labels and buckets that dashboards rely on."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess  # noqa: TID251
 import sys

@@ -4,8 +4,6 @@ None gets a 5xx, none an error that is no Status, none waits for ever, none rais
 names the seed, the number of the request, and the request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import traceback

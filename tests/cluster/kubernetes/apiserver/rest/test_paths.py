@@ -1,7 +1,5 @@
 """What URLs name, what requests mean, which form an answer takes."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

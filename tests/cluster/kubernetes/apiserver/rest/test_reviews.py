@@ -1,7 +1,5 @@
 """Reviews of authentication and authorization, and impersonation."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

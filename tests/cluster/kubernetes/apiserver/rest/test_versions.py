@@ -1,8 +1,6 @@
 """One stored object under several group versions: HorizontalPodAutoscalers in autoscaling/v1 and v2, Events in v1 and
 events.k8s.io/v1; all ways of reading and writing, and the managers of fields."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

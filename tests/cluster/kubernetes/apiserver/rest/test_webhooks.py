@@ -1,7 +1,5 @@
 """Admission webhooks and policies for requests on the bus and over HTTPS."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -1,7 +1,5 @@
 """One or two valid objects of nearly every kind."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

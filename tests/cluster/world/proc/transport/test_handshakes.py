@@ -1,8 +1,6 @@
 """Failed handshakes, from ZeroMQ's monitor events: peers that have succeeded are never reported, in whatever order
 events come."""
 
-from __future__ import annotations
-
 from errno import EAGAIN, EPIPE
 from random import Random
 

@@ -1,7 +1,5 @@
 """ZAP requests and replies, and the list of authorized keys against a simple model."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

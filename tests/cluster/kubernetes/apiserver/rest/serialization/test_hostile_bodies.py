@@ -3,8 +3,6 @@
 What would take minutes or all memory if it were done as it is written stands here with sizes at which it would.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from typing import Any

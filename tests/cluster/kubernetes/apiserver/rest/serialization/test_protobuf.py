@@ -1,7 +1,5 @@
 """Protobuf bodies: one that a real kubectl sent, and what the tables and odd bytes make of others."""
 
-from __future__ import annotations
-
 import struct
 from contextlib import suppress
 from random import Random

@@ -1,7 +1,5 @@
 """SPDY/3.1 as port-forward needs it, against a client that is written from the specification alone."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Framing of several channels on one WebSocket."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

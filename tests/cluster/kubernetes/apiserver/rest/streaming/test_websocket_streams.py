@@ -1,7 +1,5 @@
 """Watches and logs over a WebSocket."""
 
-from __future__ import annotations
-
 import base64
 import json
 
