@@ -258,7 +258,7 @@ async def beside(place: ServerAddress, order: dict[str, Any]) -> dict[str, Any]:
             if status != 201:
                 raise ValueError(f"a write was answered {status}: {body[:200]!r}")
 
-    over = asyncio.gather(*map(write, writers, batches))
+    over = asyncio.gather(*map(write, writers, batches, strict=False))
     waits = await _waits(reader, place.request("GET", order["path"]), order["gap"], over)
     await over
     return {"waits": percentiles(waits), "gets": len(waits), "bytes": sum(len(one) for each in batches for one in each)}

@@ -119,7 +119,7 @@ def _masked_table(table, sent):
 
     columns = [{**column, "description": ""} for column in table.get("columnDefinitions") or ()]
     rows = [
-        {**row, "cells": [*map(mask, columns, row["cells"]), *row["cells"][len(columns) :]]}
+        {**row, "cells": [*map(mask, columns, row["cells"], strict=False), *row["cells"][len(columns) :]]}
         for row in table.get("rows") or ()
     ]
     return {**table, "columnDefinitions": columns, "rows": rows}

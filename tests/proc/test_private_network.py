@@ -510,7 +510,7 @@ def test_pods_that_come_and_go_leave_nothing(cluster, count):
         assert len(holdings(cluster) - before) >= at_once
         cluster.run("delete", "pods", "-l", "brief")
     until(lambda: holdings(cluster) <= before, lambda: holdings(cluster) - before)
-    until(lambda: all(map(int.__le__, descriptors(), open_before)), lambda: (open_before, descriptors()))
+    until(lambda: all(map(int.__le__, descriptors(), open_before, strict=False)), lambda: (open_before, descriptors()))
 
 
 @pytest.mark.soak

@@ -122,7 +122,9 @@ def commits(count: int, cores: int) -> None:
     for what, seconds in {"All chosen tests take": whole, "With its limit, the run takes": limited}.items():
         median, ninetieth = statistics.median(seconds), statistics.quantiles(seconds, n=10, method="inclusive")[-1]
         print(f"{what} a median of {median:.0f} s, and the 90th percentile is {ninetieth:.0f} s.")
-    print(f"For {sum(map(eq, whole, limited))} of {len(whole)} commits all chosen tests fit into the limit.")
+    print(
+        f"For {sum(map(eq, whole, limited, strict=False))} of {len(whole)} commits all chosen tests fit into the limit."
+    )
 
 
 def main() -> None:

@@ -58,7 +58,7 @@ def _matches(pattern: str, host: str, path: str) -> bool:
     (globs, _, wanted_port), (name, _, port) = server.partition(":"), host.partition(":")
     if wanted_port != port or globs.count(".") != name.count(".") or not path.startswith(prefix):
         return False
-    return all(map(fnmatchcase, name.split("."), globs.split(".")))
+    return all(map(fnmatchcase, name.split("."), globs.split("."), strict=False))
 
 
 class DockerLogin:

@@ -562,7 +562,7 @@ class OperationBuilder:
                     if type(value) not in _LISTS:
                         raise TypeError
                     try:
-                        value = tuple(map(share, value, value))
+                        value = tuple(map(share, value, value, strict=False))
                     except TypeError:  # its elements are lists
                         value = freeze(value)
                 step = (_STEPS[name], share(key, key), value)

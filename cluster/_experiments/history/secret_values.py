@@ -194,7 +194,7 @@ class Secrets:
             names = [each.name for each in fields(value) if each.init]
             return replace(value, **{name: self._in_value(getattr(value, name), name) for name in names})
         if isinstance(value, tuple) and hasattr(value, "_fields"):
-            return type(value)(*map(self._in_value, value, value._fields))
+            return type(value)(*map(self._in_value, value, value._fields, strict=False))
         if isinstance(value, list | tuple):
             return type(value)(self._in_value(item, field) for item in value)
         return value

@@ -48,7 +48,7 @@ def _row(*tests: Test) -> Test:
     def fits(value: Any) -> bool:
         if type(value) is not tuple or len(value) != len(tests):
             return False
-        return all(map(call, tests, value))
+        return all(map(call, tests, value, strict=False))
 
     return fits
 

@@ -66,7 +66,7 @@ def _head(header: Mapping[str, Any]) -> tuple[bytes, bytes]:
 
 
 def _numbers(values: Sequence[int], differences: bool) -> Iterable[int]:
-    return map(sub, values, chain((0,), values)) if differences else values
+    return map(sub, values, chain((0,), values), strict=False) if differences else values
 
 
 def _width(values: Sequence[int], differences: bool) -> int:

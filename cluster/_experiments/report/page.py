@@ -341,7 +341,9 @@ def _traffic(found: traffic.Traffic, timelines: Sequence[hosts.HostTimeline], fe
     for (src, dst), count in found.links.items() if federated else ():
         a, b = cluster_of(src), cluster_of(dst)
         name = f"within {a}" if a == b else f"{a} to {b}"
-        clusters[name] = traffic.Count(*map(add, astuple(clusters.get(name, traffic.Count())), astuple(count)))
+        clusters[name] = traffic.Count(
+            *map(add, astuple(clusters.get(name, traffic.Count())), astuple(count), strict=False)
+        )
     return {
         "clusters": traffic.ranked(clusters),
         "total": found.total,

@@ -280,7 +280,7 @@ def _commit_name(state: State) -> str:
 
 def _first_difference(one: Sequence[Any], other: Sequence[Any]) -> int:
     """Returns the first index at which both have an item and these differ, or else 0."""
-    unequal = () if one is other else compress(count(), map(ne, one, other))
+    unequal = () if one is other else compress(count(), map(ne, one, other, strict=False))
     return next((place + 1 for place in unequal if None not in (one[place], other[place])), 0)
 
 
@@ -288,7 +288,7 @@ def _lost_indexes(old: list[Any], new: list[Any]) -> list[int]:
     """Returns the first indexes whose items were overwritten or removed. One that becomes a hole is only compacted."""
     if old == new[: len(old)]:
         return []
-    overwritten = (index for index in compress(count(1), map(ne, old, new)) if new[index - 1] is not None)
+    overwritten = (index for index in compress(count(1), map(ne, old, new, strict=False)) if new[index - 1] is not None)
     lost = chain(overwritten, range(len(new) + 1, len(old) + 1))
     return list(islice((index for index in lost if old[index - 1] is not None), MOST_COLUMNS))
 
@@ -302,7 +302,7 @@ def _indexes(
         return list(range(1, end + 1)), end
     longest = max(lists, key=len)
     disagreements = sorted(_first_difference(each, longest) for each in lists)
-    anchors = [len(longest), *disagreements, *map(_first_difference, lists, earlier), *struck[:1]]
+    anchors = [len(longest), *disagreements, *map(_first_difference, lists, earlier, strict=False), *struck[:1]]
     anchors += [*map(len, lists), *commits]
     anchors = list(dict.fromkeys(filter(None, anchors))) or [end]
     near = (anchor + side * distance for distance in range(most) for anchor in anchors for side in (-1, 1))

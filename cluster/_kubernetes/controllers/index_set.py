@@ -35,7 +35,7 @@ class IndexSet(Set[int]):
         return found
 
     def ranges(self) -> Iterator[range]:
-        return map(range, self._edges[::2], self._edges[1::2])
+        return map(range, self._edges[::2], self._edges[1::2], strict=False)
 
     def gaps(self, stop: int) -> Iterator[int]:
         """The numbers from 0 and below `stop` that are not in the set, ascending."""

@@ -49,7 +49,7 @@ def image_locality(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) 
     for name in pod.image_names:
         sizes = [node.images.get(name, 0) for node in nodes]
         weighed = {size: int(size * spread[name]) for size in set(sizes)}
-        there = list(map(add, there, map(weighed.__getitem__, sizes)))
+        there = list(map(add, there, map(weighed.__getitem__, sizes), strict=False))
     least = IMAGE_MIN_BYTES
     score = {size: MAX * (min(max(size, least), most) - least) // (most - least) for size in set(there)}
     return [score[size] for size in there]

@@ -306,5 +306,5 @@ def in_order_of(old: Any, new: Any) -> Any:
         if all(isinstance(item, dict) and key in item for item in (*old, *new)):
             names = [item[key] for item in old]
             new = sorted(new, key=lambda item: names.index(item[key]) if item[key] in names else len(names))
-            return [*map(in_order_of, old, new), *new[len(old) :]]
+            return [*map(in_order_of, old, new, strict=False), *new[len(old) :]]
     return new

@@ -69,7 +69,7 @@ class _Judgement:
         if mismatch.changes_harm and mismatch.has_same_manifests:
             known = (Standing("known") if each.word == "new" else each for each in gate.standings)
             return replace(gate, standings=tuple(known))
-        pairs = list(zip(findings, map(self._by_cause, findings, gate.standings), strict=True))
+        pairs = list(zip(findings, map(self._by_cause, findings, gate.standings, strict=False), strict=True))
         # A cell that a failing finding has made worse says nothing of the old findings that share it.
         failing = (finding for finding, standing in pairs if standing.fails)
         explained = {(each.fault, each.service) for finding in failing for each in finding.incidents}

@@ -123,7 +123,7 @@ class OutputFilter:
             names = [member.name for member in fields(value)]
             return replace(value, **{name: self.masked(getattr(value, name), name) for name in names})
         if hasattr(value, "_fields"):
-            return value._make(map(self.masked, value, value._fields))
+            return value._make(map(self.masked, value, value._fields, strict=False))
         if isinstance(value, tuple):
             return tuple(self.masked(item, field) for item in value)
         return value

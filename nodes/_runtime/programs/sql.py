@@ -203,7 +203,7 @@ class SqlSession:
         described = () if word == "ALTER" else cursor.description or ()  # SQLite shows its check of the old rows
         kinds = list(parsed.columns([column[0] for column in described]))
         columns = tuple(name for name, _ in kinds)
-        rows = tuple(tuple(map(parsed.convert, row, (kind for _, kind in kinds))) for row in rows)
+        rows = tuple(tuple(map(parsed.convert, row, (kind for _, kind in kinds), strict=False)) for row in rows)
         last_id = max(cursor.lastrowid or 0, 0) if self._counts_into(statement) else 0
         count = cursor.rowcount
         if word == "WITH" and not columns:  # Python counts only for statements that begin with their verb

@@ -50,7 +50,7 @@ def check_operations(api, kind, fields, changes=({}, {}), statuses=(), names=Non
     expect(api.of(kind, "").names(), set(names))
 
     marks = [{"metadata": {"labels": {word: "yes"}, "annotations": {word: "yes"}}} for word in ("patched", "updated")]
-    check_writes(objects, first, *map(merged, marks, changes))
+    check_writes(objects, first, *map(merged, marks, changes, strict=False))
     expect(objects.strategic_patch(first, labelled(chosen=api.namespace)), labelled(chosen=api.namespace))
     expect(api.of(kind, "").names(labelSelector=f"chosen={api.namespace}"), {first})
     if statuses:

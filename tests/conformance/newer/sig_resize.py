@@ -31,7 +31,10 @@ def check_resize(api, *steps, replace=False):
     started = start_pod(api, "it", pod(*(shell(name=name, resources=before) for name, (before, _) in steps.items())))
     wanted = [{"name": name, "resources": after} for name, (_, after) in steps.items()]
     if replace:
-        pods.update("it/resize", {"spec": {"containers": list(map(merged, started["spec"]["containers"], wanted))}})
+        pods.update(
+            "it/resize",
+            {"spec": {"containers": list(map(merged, started["spec"]["containers"], wanted, strict=False))}},
+        )
     else:
         pods.strategic_patch("it/resize", {"spec": {"containers": wanted}})
     statuses = [each | {"restartCount": 0, "ready": True} for each in wanted]

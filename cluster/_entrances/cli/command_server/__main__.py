@@ -98,7 +98,7 @@ def _carry_out(main: Main, client: socket.socket) -> None:
     for number, stream in enumerate(streams):
         os.dup2(stream, number)
         os.close(stream)
-    sys.stdin, sys.stdout, sys.stderr = map(_reopened, (sys.stdin, sys.stdout, sys.stderr), "rww")
+    sys.stdin, sys.stdout, sys.stderr = map(_reopened, (sys.stdin, sys.stdout, sys.stderr), "rww", strict=False)
     client.send(b"%d" % os.getpid())
     try:
         status = main(args)

@@ -66,7 +66,7 @@ def _rebased_items(before: list[Any], after: list[Any], present: list[Any]) -> l
         if all(len(known) == len(items) for known, items in zip(lists, (before, after, present), strict=True)):
             return list(_rebased_fields(*lists).values())
     if len(before) == len(after) == len(present):
-        return list(map(_rebased, before, after, present))
+        return list(map(_rebased, before, after, present, strict=False))
     removed = [item for item in before if item not in after]
     added = [item for item in after if item not in before and item not in present]
     return [*(item for item in present if item not in removed), *added]

@@ -44,7 +44,7 @@ def to_data(report: Report) -> dict[str, Any]:
         **_nodes(survival.nodes),
         "findings": [_finding(entry) | {"number": numbers[entry.finding] or None} for entry in report.entries],
         "roles": {name: _role(role) for name, role in survival.roles.items()},
-        "threats": list(map(_threat, survival.threats, report.threats)),
+        "threats": list(map(_threat, survival.threats, report.threats, strict=False)),
         "safeguards": dict(survival.safeguards),
         "limits": dict(survival.limits),
         "gate": survival.gate and _gate(survival.gate, report.verdict),

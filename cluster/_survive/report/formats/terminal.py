@@ -213,7 +213,7 @@ def _width(columns: Sequence[Sequence[str]], gap: str) -> int:
 
 def _aligned(columns: Sequence[Sequence[str]], gap: str) -> list[str]:
     widths = [max(map(len, column)) for column in columns]
-    return [gap.join(map(str.ljust, row, widths)).rstrip() for row in zip(*columns, strict=True)]
+    return [gap.join(map(str.ljust, row, widths, strict=False)).rstrip() for row in zip(*columns, strict=True)]
 
 
 def _shortened(names: Sequence[str], room: int) -> str:

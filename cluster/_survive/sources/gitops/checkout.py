@@ -147,7 +147,7 @@ def files_of_values(files: Iterable[Path], *, may_be_missing: bool) -> list[str]
 def matches(path: str, pattern: str) -> bool:
     """Matches as Go does, where a star stops at a slash."""
     names, wanted = Path(path).parts, Path(pattern).parts
-    return len(names) == len(wanted) and all(map(fnmatchcase, names, wanted))
+    return len(names) == len(wanted) and all(map(fnmatchcase, names, wanted, strict=False))
 
 
 def real(path: Path | str) -> Path:

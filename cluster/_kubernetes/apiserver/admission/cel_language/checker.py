@@ -195,7 +195,11 @@ def _no_overload(node: Node, types: Sequence[Type]) -> CompileError:
 
 
 def _equivalent(one: Type, other: Type) -> bool:
-    return UNSET in (one, other) or one.name == other.name and all(map(_equivalent, one.params, other.params))
+    return (
+        UNSET in (one, other)
+        or one.name == other.name
+        and all(map(_equivalent, one.params, other.params, strict=False))
+    )
 
 
 def _field(source: Type, node: Node) -> Type:

@@ -124,7 +124,7 @@ def equal(one: Any, other: Any) -> bool:
             return False
         if type(one) is UnorderedList:
             one, other = sorted(one, key=_canonical), sorted(other, key=_canonical)
-        return all(map(equal, one, other))
+        return all(map(equal, one, other, strict=False))
     if isinstance(one, dict) and isinstance(other, dict):
         return one.keys() == other.keys() and all(equal(value, other[key]) for key, value in one.items())
     if isinstance(one, Optional) and isinstance(other, Optional):
