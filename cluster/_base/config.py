@@ -6,17 +6,15 @@ import typing
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 from cluster._base.added_hosts import HOSTS, STORE, AddedHosts
 from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE, AddressPlan
 from cluster._base.cluster_names import check_member_name
 from cluster._base.errors import UsageError
 
-T = TypeVar("T")
 
-
-def parse(cls: type[T], data: Mapping[str, Any], place: str = "") -> T:
+def parse[T](cls: type[T], data: Mapping[str, Any], place: str = "") -> T:
     """A frozen dataclass from plain data: nested dataclasses, tuples, optionals and dicts. UsageError with the field's
     path for an unknown key, a wrong type or a missing value. A whole number is accepted for a float."""
     if not isinstance(data, Mapping):

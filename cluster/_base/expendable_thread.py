@@ -11,9 +11,8 @@ from collections.abc import Callable
 from concurrent.futures import Future, InvalidStateError
 from contextlib import suppress
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 _Job = tuple[Future[Any], Callable[[], Any]]
 
 
@@ -30,7 +29,7 @@ class ExpendableThread:
         """Why the thread was abandoned. Every call that is not over, and every later one, fails with this."""
         return self._worker.error
 
-    def submit(self, function: Callable[..., T], *arguments: Any) -> Future[T]:
+    def submit[T](self, function: Callable[..., T], *arguments: Any) -> Future[T]:
         future: Future[T] = Future()
         self._worker.pending.add(future)
         if self.error is None:

@@ -1,12 +1,9 @@
 """Chooses the container that Linux kills when a node has no memory left."""
 
 from collections.abc import Mapping
-from typing import TypeVar
-
-K = TypeVar("K")
 
 
-def oom_victim(containers: Mapping[K, tuple[int, int]], room: int) -> K | None:
+def oom_victim[K](containers: Mapping[K, tuple[int, int]], room: int) -> K | None:
     """Returns the container with the highest OOM score, or None if all fit into `room` bytes.
 
     Each container has the bytes that it asks for, and its oom_score_adj, which counts in thousandths of the room."""

@@ -16,15 +16,13 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, islice
-from typing import Any, Generic, NamedTuple, TypeVar, overload
+from typing import Any, NamedTuple, overload
 
 from cluster._base.errors import UsageError
 
-T = TypeVar("T")
-
 
 @dataclass(slots=True)
-class Spooling(Generic[T]):
+class Spooling[T]:
     """Says how one type of items is spooled, and reads sequences of them, whether these are spooled or not.
 
     Up to `in_memory` items need no file. A `block` has at most 65,536 items; a larger one is read faster, and takes
@@ -65,7 +63,7 @@ class Spooling(Generic[T]):
         return ((index, item) for index, item in enumerate(items) if key(item) in keys)
 
 
-class IndexedTuple(tuple[T, ...]):
+class IndexedTuple[T](tuple[T, ...]):
     """Holds items in memory, and sorts their indexes by key once, since dozens of checks select a few each."""
 
     _by_key: dict[str, list[int]] | None = None
@@ -162,7 +160,7 @@ def do_without_files() -> None:
     _Memory.is_wanted = True
 
 
-class Spool(Sequence[T]):
+class Spool[T](Sequence[T]):
     """A sequence that grows at its end. Items are appended to the list `recent`, and `spill` moves them to the file.
 
     An item that is read from the file is an equal copy. A slice is a tuple."""

@@ -27,12 +27,10 @@ from importlib.abc import Loader
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from operator import attrgetter
 from types import ModuleType
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from cluster._legacy import paths, rows_0ca710d, rows_4ea8d34f, rows_6f8253fc, rows_7bdfb46
 
-P = ParamSpec("P")
-R = TypeVar("R")
 _TABLES = (rows_4ea8d34f.MOVED, rows_6f8253fc.MOVED, rows_0ca710d.MOVED, rows_7bdfb46.MOVED)
 _adapted_classes: set[tuple[str, str, type]] = set()
 
@@ -256,7 +254,7 @@ def add_old_names(module: ModuleType, old_path: str) -> None:
     names.adapt_kept(module)
 
 
-def renamed_arguments(**names: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
+def renamed_arguments[**P, R](**names: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
     """Makes a function take keyword arguments by their old names, `old="new"`."""
 
     def decorate(function: Callable[P, R]) -> Callable[P, R]:

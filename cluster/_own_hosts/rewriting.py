@@ -5,7 +5,6 @@ its rounds also ends it at the same point on every machine.
 """
 
 import ast
-from typing import TypeVar
 
 GUARD = "__capstan_guard__"
 """The name under which the file finds the guard of its host."""
@@ -16,7 +15,6 @@ _ITERATING_FUNCTIONS = ("list", "tuple", "iter", "enumerate", "zip", "map", "fil
 _ITERATING_METHODS = ("join", "extend", "fromkeys", "deque")
 """These functions and methods show the order of a set that they are given."""
 _READ_ALL_VARIABLES = ("locals", "vars", "eval", "exec")
-_Loop = TypeVar("_Loop", ast.While, ast.For, ast.AsyncFor)
 
 
 def guarded(tree: ast.Module) -> ast.Module:
@@ -69,7 +67,7 @@ def _guard_unread_variables(function: ast.FunctionDef | ast.AsyncFunctionDef) ->
 
 
 class _Rewriter(ast.NodeTransformer):
-    def _counted(self, loop: _Loop) -> _Loop:
+    def _counted[Loop: (ast.While, ast.For, ast.AsyncFor)](self, loop: Loop) -> Loop:
         self.generic_visit(loop)
         loop.body.insert(0, ast.copy_location(ast.Expr(_ask_guard("count_round", loop)), loop))
         return loop

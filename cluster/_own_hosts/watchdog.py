@@ -32,7 +32,7 @@ from contextvars import copy_context
 from dataclasses import dataclass
 from functools import cache
 from types import FrameType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 from cluster._base.errors import OwnCodeError, UsageError
@@ -40,8 +40,6 @@ from cluster._base.expendable_thread import ExpendableThread, abandon, raise_in
 from cluster._own_hosts.guard import Guard
 from cluster._own_hosts.stacks import OwnCall, is_in_debugger, own_call, own_place_in
 from cluster._own_hosts.stalls import Limits, Sample, Stall, Stalls
-
-T = TypeVar("T")
 
 VARIABLE = "CAPSTAN_BLOCKED_AFTER"
 BLOCKED_AFTER = 5.0
@@ -79,7 +77,7 @@ def do_without_thread() -> None:
     _watchdog().may_start_thread = False
 
 
-def load(execute: Callable[[], T], *guards: Guard) -> T:
+def load[T](execute: Callable[[], T], *guards: Guard) -> T:
     """Calls a function that runs the user's code outside of any host. Raises OwnCodeError if that code blocks."""
 
     def watched() -> T:
@@ -104,7 +102,7 @@ def load(execute: Callable[[], T], *guards: Guard) -> T:
         raise
 
 
-def abandoning(work: Callable[[], T]) -> T:
+def abandoning[T](work: Callable[[], T]) -> T:
     """Calls a function that runs the user's hosts. Outside the main thread, it gets a thread of its own.
 
     Raises OwnCodeError, and leaves that thread behind, if a host blocks in a call that cannot be interrupted there."""

@@ -1,10 +1,7 @@
 """Groups names, and puts lists of them into a sentence."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeVar
 
-_Item = TypeVar("_Item")
-_Key = TypeVar("_Key")
 _MOST_NAMED = 3
 
 
@@ -17,16 +14,16 @@ def listed(names: Sequence[str]) -> str:
     return f"{', '.join(names[:-1])} and {names[-1]}"
 
 
-def by_key(pairs: Iterable[tuple[_Key, _Item]]) -> dict[_Key, list[_Item]]:
-    groups: dict[_Key, list[_Item]] = {}
+def by_key[Key, Item](pairs: Iterable[tuple[Key, Item]]) -> dict[Key, list[Item]]:
+    groups: dict[Key, list[Item]] = {}
     for key, item in pairs:
         groups.setdefault(key, []).append(item)
     return groups
 
 
-def grouped(items: Iterable[_Item], key: Callable[[_Item], _Key]) -> dict[_Key, list[_Item]]:
+def grouped[Item, Key](items: Iterable[Item], key: Callable[[Item], Key]) -> dict[Key, list[Item]]:
     return by_key((key(item), item) for item in items)
 
 
-def distinct(items: Iterable[_Item]) -> list[_Item]:
+def distinct[Item](items: Iterable[Item]) -> list[Item]:
     return list(dict.fromkeys(items))

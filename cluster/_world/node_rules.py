@@ -1,15 +1,11 @@
 """The faults that a node's kubelet applies itself, in every world, as that kubelet sees them."""
 
-from typing import TypeVar
-
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.faults import NodeRule
 from cluster._world.host import Host
 
-Kind = TypeVar("Kind", bound=NodeRule)
 
-
-def node_rules(host: Host, kind: type[Kind]) -> list[Kind]:
+def node_rules[Kind: NodeRule](host: Host, kind: type[Kind]) -> list[Kind]:
     """Returns the rules of a kind that are in force on the host's machine, the earliest first."""
     faults = host.faults
     if not isinstance(faults, ApiFaultInjector):

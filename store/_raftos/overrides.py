@@ -6,11 +6,10 @@ written as a function and not as a subclass, because each boot of a member has i
 
 from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 Message = dict[str, Any]
 Method = Callable[..., Any]
-F = TypeVar("F", bound=Method)
 
 
 class Override(NamedTuple):
@@ -22,7 +21,7 @@ class Override(NamedTuple):
 
 
 class Overrides(list[Override]):
-    def __call__(self, method: str, name: str = "") -> Callable[[F], F]:
+    def __call__[F: Method](self, method: str, name: str = "") -> Callable[[F], F]:
         """Returns a decorator that adds its function to this list."""
 
         def add(function: F) -> F:

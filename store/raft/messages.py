@@ -5,7 +5,6 @@ the disk that answers (store/raft/__init__.py has the reason). store/codec.py tu
 """
 
 from dataclasses import dataclass
-from typing import TypeAlias
 
 NORMAL = 0
 """`Entry.kind` of a command; one with empty data is the no-op with which every leader begins its term (3.6.2)."""
@@ -244,7 +243,7 @@ class Refused:
     lost: int = 0
 
 
-Message: TypeAlias = (
+Message = (
     PreVote
     | PreVoteReply
     | Vote

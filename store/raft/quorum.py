@@ -3,11 +3,8 @@ times of contact alike."""
 
 from collections.abc import Mapping
 from enum import Enum
-from typing import TypeVar
 
 from store.raft.messages import Configuration
-
-V = TypeVar("V", int, float)
 
 
 class Outcome(Enum):
@@ -23,7 +20,7 @@ def majority(size: int) -> int:
     return size // 2 + 1
 
 
-def quorum_value(configuration: Configuration, values: Mapping[str, V], nothing: V) -> V:
+def quorum_value[V: (int, float)](configuration: Configuration, values: Mapping[str, V], nothing: V) -> V:
     """The largest value that a majority of each voter set has reached; a voter without a value counts as `nothing`."""
     sets = voter_sets(configuration)
     if len(sets) == 1:  # nearly always, and this runs for every reply
@@ -53,7 +50,7 @@ def _all(results: list[Outcome]) -> Outcome:
     return Outcome.PENDING if Outcome.PENDING in results else Outcome.WON
 
 
-def _quorum_value(voters: tuple[str, ...], values: Mapping[str, V], nothing: V) -> V:
+def _quorum_value[V: (int, float)](voters: tuple[str, ...], values: Mapping[str, V], nothing: V) -> V:
     if not voters:
         return nothing
     ranked = [values.get(voter, nothing) for voter in voters]

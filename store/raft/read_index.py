@@ -7,9 +7,8 @@ answered.
 
 from collections import deque
 from math import inf
-from typing import TypeAlias
 
-ReadState: TypeAlias = tuple[int, int | None]
+type ReadState = tuple[int, int | None]
 """(context, index to have applied), or (context, None): refused."""
 
 FIRST = 1

@@ -6,12 +6,11 @@ import platform
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._containers.images.registry import ImageConfig
 from cluster._containers.images.streams import BadImage
 
-T = TypeVar("T")
 MAX_DOCUMENT = 8 * 10**6
 MAX_LAYERS = 127
 MAX_NESTING = 4
@@ -66,7 +65,7 @@ def check_digest(what: str, found: str, expected: str) -> None:
         raise BadImage(f"{what} has the wrong digest: {found} instead of {expected}")
 
 
-def document(data: bytes, what: str, kind: type[T]) -> T:
+def document[T](data: bytes, what: str, kind: type[T]) -> T:
     try:
         value = json.loads(data)
     except ValueError, RecursionError:
@@ -76,7 +75,7 @@ def document(data: bytes, what: str, kind: type[T]) -> T:
     return value
 
 
-def member(holder: Any, name: str, kind: type[T]) -> T:
+def member[T](holder: Any, name: str, kind: type[T]) -> T:
     """Returns a field of a JSON object, or the empty value of its type if it is missing or null."""
     if not isinstance(holder, dict):
         raise BadImage(f"what should hold the field {name!r} is no JSON object")

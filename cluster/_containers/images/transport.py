@@ -7,13 +7,12 @@ import urllib.error
 import urllib.request
 from collections.abc import Callable
 from http.client import HTTPException, HTTPResponse
-from typing import TypeVar, cast
+from typing import cast
 from urllib.parse import urljoin, urlsplit
 from urllib.request import Request
 
 from cluster._containers.images.streams import BadImage
 
-T = TypeVar("T")
 Origin = tuple[str, str, int]
 """A scheme, a host and a port."""
 TIMEOUT = 30.0
@@ -42,7 +41,7 @@ class Attempts:
     def __init__(self) -> None:
         self._failures, self._waited = 0, 0.0
 
-    def run(self, attempt: Callable[[], T]) -> T:
+    def run[T](self, attempt: Callable[[], T]) -> T:
         while True:
             try:
                 return attempt()

@@ -19,7 +19,6 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._base.program import program
 from cluster._course.labs import sealed
-from cluster._course.labs.mappings import T as T
 from cluster._course.labs.mappings import build as build
 from cluster._course.labs.mappings import parse_mapping as parse_mapping
 from cluster._course.labs.rubrics import POINTS, RUBRICS

@@ -1,13 +1,11 @@
 """Makes values from the mappings in a lab's files."""
 
 from dataclasses import MISSING, fields
-from typing import Any, TypeVar, get_type_hints
+from typing import Any, get_type_hints
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._course.labs.process import values
-
-T = TypeVar("T")
 
 
 def parse_mapping(text: str, place: str) -> dict[str, Any]:
@@ -17,7 +15,7 @@ def parse_mapping(text: str, place: str) -> dict[str, Any]:
     return data or {}
 
 
-def build(kind: type[T], data: Any, place: str, **given: Any) -> T:
+def build[T](kind: type[T], data: Any, place: str, **given: Any) -> T:
     """A dataclass from a mapping of a file; UsageError for a field that is unknown, missing or of another type."""
     known = {f.name: f for f in fields(kind) if f.name not in given}  # type: ignore[arg-type]
     remedy = f"the fields are {', '.join(known)}"

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import count
 from random import Random
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from cluster._course.labs.definition import OTHER_RULES, Lab
 from cluster._course.labs.process.client import SolutionError, SolutionProcess, one_line
@@ -25,8 +25,6 @@ MAX_STEPS = 20_000
 """Calls of the solution and messages in one trial. The references need a tenth of it."""
 ANY_LOSS = "*"
 """This value of `stop_at` ends a trial at the first failure that is certain to cost points."""
-
-S = TypeVar("S", bound=Shell)
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,7 +119,7 @@ class Simulation:
 
     # ── the solution ─────────────────────────────────────────────────────────────────────────────────────────
 
-    def start(self, host: str, shell: type[S], *, boots: bool = True) -> S:
+    def start[S: Shell](self, host: str, shell: type[S], *, boots: bool = True) -> S:
         """Returns a shell in the solution's process, with a new copy of the solution. `boots` is False for a second
         shell of a host that has just started."""
         if boots:

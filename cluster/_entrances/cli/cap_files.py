@@ -5,7 +5,7 @@ import shutil
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -17,7 +17,6 @@ from cluster._entrances.cli import output as out
 if TYPE_CHECKING:
     from cluster._survive.trials.executor import Step
 
-_Command = TypeVar("_Command", bound=Callable[..., Any])
 _AS_IN_SURVIVE = (
     click.option("-n", "--namespace", help="With -f: namespace of objects without one."),
     click.option("--values", multiple=True, help="With -f: file of values for a Helm chart; repeatable."),
@@ -59,7 +58,7 @@ _OF_STORES = ("engines", "distance", "seeds", "pause", "cluster")
 _SHARED = ("world", "seed", "where", "seconds", "output")
 
 
-def options(command: _Command) -> _Command:
+def options[Command: Callable[..., Any]](command: Command) -> Command:
     for option in reversed(_OPTIONS):
         command = option(command)
     return command

@@ -3,7 +3,7 @@
 import inspect
 from collections.abc import Callable, Coroutine, Mapping
 from pathlib import Path
-from typing import Any, Concatenate, ParamSpec, Self, TypeVar
+from typing import Any, Concatenate, Self
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
@@ -16,9 +16,7 @@ from cluster._library.connection.running_cluster import TIMEOUT, PathLike, Runni
 from cluster._library.lifecycle.long_lived import long_lived
 from cluster._library.spec.simulated_spec import spec_for
 
-P = ParamSpec("P")
-T = TypeVar("T")
-Method = Callable[Concatenate[AsyncCluster, P], Coroutine[Any, Any, T]]
+type Method[**P, T] = Callable[Concatenate[AsyncCluster, P], Coroutine[Any, Any, T]]
 
 
 class Fault:
@@ -64,7 +62,7 @@ def _describe(call: Any, method: Callable[..., Any]) -> None:
     call.__signature__ = signature.replace(return_annotation=returns)
 
 
-def _blocking(method: Method[P, T]) -> Callable[Concatenate[Cluster, P], T]:
+def _blocking[**P, T](method: Method[P, T]) -> Callable[Concatenate[Cluster, P], T]:
     def call(self: Cluster, /, *args: P.args, **kwargs: P.kwargs) -> T:
         __tracebackhide__ = True
         return self._caller.call(method(self._async, *args, **kwargs))
@@ -73,7 +71,7 @@ def _blocking(method: Method[P, T]) -> Callable[Concatenate[Cluster, P], T]:
     return call
 
 
-def _injecting(method: Method[P, AsyncFault]) -> Callable[Concatenate[Cluster, P], Fault]:
+def _injecting[**P](method: Method[P, AsyncFault]) -> Callable[Concatenate[Cluster, P], Fault]:
     def call(self: Cluster, /, *args: P.args, **kwargs: P.kwargs) -> Fault:
         return Fault(self, self._caller.call(method(self._async, *args, **kwargs)))
 

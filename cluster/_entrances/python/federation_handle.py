@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 from cluster._base.cluster_names import HUB, check_member_name
 from cluster._base.config import FederationMembers, Member
@@ -22,8 +22,6 @@ from cluster._library.notebook import clusters as notebook
 
 if TYPE_CHECKING:
     from cluster._world.sim import SimWorld
-
-T = TypeVar("T")
 
 
 class _Part(AsyncCluster):
@@ -84,7 +82,7 @@ class AsyncFederation:
         return cls(await Processes.connect(name, directory))
 
     @classmethod
-    def simulate(
+    def simulate[T](
         cls,
         main: Callable[[Self], Awaitable[T]],
         *,

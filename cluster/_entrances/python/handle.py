@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial, wraps
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
@@ -47,7 +47,6 @@ if TYPE_CHECKING:
     from cluster._survive.trials.executor import Step
     from cluster._world.sim import SimWorld
 
-T = TypeVar("T")
 _IN_REAL_TIME = (
     *("time_state", "stop_time", "run_time", "step", "go_back", "redo", "compare", "as_scenario"),
     *("choose", "choices"),
@@ -56,7 +55,7 @@ _IN_REAL_TIME = (
 """The first control the time, and the others have a connection of their own or need none."""
 
 
-def _in_cluster_time(cls: type[T]) -> type[T]:
+def _in_cluster_time[T](cls: type[T]) -> type[T]:
     """Puts each public coroutine of the class on its cluster's clock, which only matters for a simulated one."""
 
     def wrapped(method: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
@@ -191,7 +190,7 @@ class AsyncCluster:
         return cls(await RunningCluster.connect(name, directory))
 
     @classmethod
-    def simulate(
+    def simulate[T](
         cls, main: Callable[[Self], Awaitable[T]], *, seed: int = 0, timer_phases: str = "drawn", **given: Any
     ) -> T:
         """Runs `main` with a simulated cluster on virtual time, and returns its result."""

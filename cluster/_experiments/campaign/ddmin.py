@@ -1,12 +1,9 @@
 """Delta debugging: the smallest thing that still fails, found by taking parts away (Zeller and Hildebrandt 2002)."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def minimize(thing: T, smaller: Callable[[T], Iterable[T]], fails: Callable[[T], T | None]) -> T:
+def minimize[T](thing: T, smaller: Callable[[T], Iterable[T]], fails: Callable[[T], T | None]) -> T:
     """`smaller(x)`: candidates, the boldest first, each really smaller by some measure that cannot fall for ever.
     `fails(x)`: x (or the same with what made it fail) if it still fails, else None. Ends where no candidate fails: then
     what is left is minimal, in that no single step of `smaller` can be taken."""
@@ -20,7 +17,7 @@ def minimize(thing: T, smaller: Callable[[T], Iterable[T]], fails: Callable[[T],
             return thing
 
 
-def without(items: Sequence[T]) -> Iterator[tuple[T, ...]]:
+def without[T](items: Sequence[T]) -> Iterator[tuple[T, ...]]:
     """The sequence without one half, without one quarter, ... without one item; the largest parts first."""
     size = len(items)
     seen: set[tuple[int, int]] = set()

@@ -2,13 +2,11 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from cluster._base.cluster_names import HUB
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding
 from cluster._experiments.checkers.options import Option, Options
 
-_Value = TypeVar("_Value")
 OPTION = Option("text", "in a federation, judge only the member with this name, or `hub`", "")
 _OF_WORKERS = frozenset(("Pod", "ReplicaSet", "Job", "HorizontalPodAutoscaler"))
 """A hub keeps workloads as templates and runs none, so a check that reads one of these kinds does not apply to it."""
@@ -61,7 +59,7 @@ def joined(findings: Mapping[str, Finding], idle: Sequence[str]) -> Finding:
     return replace(first, summary=summary, looked_at=looked_at, because=because, figures=figures, predictions=predicted)
 
 
-def _by_cluster(found: Mapping[str, Mapping[str, _Value]]) -> dict[str, _Value]:
+def _by_cluster[Value](found: Mapping[str, Mapping[str, Value]]) -> dict[str, Value]:
     """Returns the values of all clusters, with each cluster's name in front if there are several."""
     if len(found) == 1:
         return dict(*found.values())

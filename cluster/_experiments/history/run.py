@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from operator import attrgetter, eq, ge, gt, le, lt, ne
-from typing import Any, Literal, Protocol, TypeVar
+from typing import Any, Literal, Protocol
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.spool import Spooling
@@ -29,14 +29,11 @@ AT_ONCE = 0.1
 COMPARE: Mapping[str, Callable[[Any, Any], bool]] = {"=": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 
 
-_Value = TypeVar("_Value")
-
-
 class SecretFilter(Protocol):
     """What the readers of a run need of `secret_values.Secrets`."""
 
     def in_text(self, text: str) -> str: ...
-    def in_value(self, value: _Value) -> _Value: ...
+    def in_value[Value](self, value: Value) -> Value: ...
     def in_record(self, record: Record) -> Record: ...
     def in_own_body(self, body: Any) -> Any: ...
 

@@ -15,7 +15,7 @@ import re
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass, replace
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cluster._base.added_hosts import AddedHosts
 from cluster._base.errors import UsageError
@@ -57,9 +57,6 @@ _QUOTING = frozenset("message error text line output".split())
 """These fields of a journal's note quote a program, even if they have a single word."""
 _PASSWORD_FACT = re.compile(r"(password|passwd|passphrase|api[-_]?key)$", re.IGNORECASE)
 """Facts have fewer secret names than settings have, because algorithms pass tokens around and lock keys."""
-
-_Observed = TypeVar("_Observed", Run, MemberRecord)
-_Value = TypeVar("_Value")
 
 
 class _Scalar(NamedTuple):
@@ -180,9 +177,9 @@ class Secrets:
     def in_message_about_secret(self, body: Any) -> Any:
         return SecretPlaces(self._placeholder).in_message_about_secret(body)
 
-    def in_value(self, value: _Value) -> _Value:
+    def in_value[Value](self, value: Value) -> Value:
         """Returns a result, such as a verdict or an answer, with the learnt values masked in all its texts."""
-        masked: _Value = self._in_value(value) if self._is_found else value
+        masked: Value = self._in_value(value) if self._is_found else value
         return masked
 
     def _in_value(self, value: Any, field: str = "") -> Any:
@@ -285,7 +282,7 @@ class Secrets:
             asked = replace(asked, text=self.in_text(asked.text), where=self.in_text(asked.where), value=value)
         return replace(moment, text=self.in_text(moment.text), condition=asked)
 
-    def _in_observed(self, seen: _Observed) -> _Observed:
+    def _in_observed[Observed: (Run, MemberRecord)](self, seen: Observed) -> Observed:
         events = EVENT_SPOOLING.derive(seen.events, map(self._in_event, seen.events))
         logs = tuple(map(self._in_log, seen.logs))
         return replace(seen, events=events, logs=logs, finals=self._in_fields(seen.finals, _PROSE))

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 from cluster._base.cluster_names import HUB
 from cluster._experiments.checkers.clients.requests import Request, interrupted, requests_of, workload_of
@@ -31,7 +31,6 @@ OUTCOME_WORDS = {"ok": "answered", "fail": "failed (error)", "unknown": "failed 
 
 Tone = Literal["ok", "unknown", "fail"]
 """The colour of a count: as many as usual, fewer, or none."""
-_Row = TypeVar("_Row")
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +187,7 @@ def _gauge(run: Run, cluster: str, name: str, what: str, counts: Sequence[tuple[
     return Gauge(name if cluster == HUB else f"{name} in {cluster}", what, changes)
 
 
-def _at_most(room: int, rows: Sequence[_Row], total: Callable[[Sequence[_Row]], _Row]) -> Sequence[_Row]:
+def _at_most[Row](room: int, rows: Sequence[Row], total: Callable[[Sequence[Row]], Row]) -> Sequence[Row]:
     return rows if len(rows) <= room else [*rows[: room - 1], total(rows[room - 1 :])]
 
 

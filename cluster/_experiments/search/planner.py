@@ -12,7 +12,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
 from statistics import median
-from typing import TypeVar
 
 from cluster._experiments.search import moves
 from cluster._experiments.search.assumptions import CRASH_ALL, Assumptions
@@ -21,8 +20,6 @@ from cluster._experiments.search.corpus import Corpus, Way
 from cluster._experiments.search.labels import Label, kind_of
 from cluster._experiments.search.moves import MOVES, Length, Tactic, Target
 from cluster._world.choices import ISOLATE, KILL, MESSAGE, PAUSE, START, TIME, Choice, Moment
-
-T = TypeVar("T")
 
 CALM_RUNS = 2
 _CALM_SECONDS = 6.0
@@ -244,5 +241,5 @@ def _spread(hosts: Sequence[str]) -> list[str]:
     return sorted(hosts, key=lambda name: sum(kind_of(each) == kind_of(name) for each in hosts[: hosts.index(name)]))
 
 
-def _weighted(weights: Mapping[T, float], rng: Random) -> T:
+def _weighted[T](weights: Mapping[T, float], rng: Random) -> T:
     return rng.choices(list(weights), list(weights.values()))[0]

@@ -5,28 +5,25 @@ Faults of the watch cache are in `storage/cacher.py`, those of single events in 
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from cluster._base import errors
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver.call import Call
 from cluster._world.host import NO_API_FAULT, ApiFaultEffect, Host
 
-Answer = TypeVar("Answer")
-
 REASONS = {429: "TooManyRequests", 500: "InternalError", 503: "ServiceUnavailable", 504: "Timeout"}
 STREAMS = ("watch", "log", "exec", "attach", "portforward")
 """Verbs that go on: a fault refuses them before they begin."""
 
 
-async def inject_fault(host: Host, call: Call, kind: str, handler: Callable[[], Awaitable[Answer]]) -> Answer:
+async def inject_fault[Answer](host: Host, call: Call, kind: str, handler: Callable[[], Awaitable[Answer]]) -> Answer:
     """The handler's answer, or what the faults of `host` make of it. After an error that leaves the outcome open (500,
     504) the request has been carried out, or it has not."""
     effect = host.faults.request(call.client, call.verb, kind)
     return await (handler() if effect is NO_API_FAULT else with_effect(effect, call, handler))
 
 
-async def with_effect(effect: ApiFaultEffect, call: Call, handler: Callable[[], Awaitable[Answer]]) -> Answer:
+async def with_effect[Answer](effect: ApiFaultEffect, call: Call, handler: Callable[[], Awaitable[Answer]]) -> Answer:
     if effect.seconds:
         await asyncio.sleep(effect.seconds)
     if not effect.code:

@@ -5,10 +5,6 @@ import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from typing import TypeVar, TypeVarTuple
-
-T = TypeVar("T")
-Args = TypeVarTuple("Args")
 
 LARGE = 32 << 10
 """Bytes. A smaller object takes some milliseconds at most."""
@@ -40,7 +36,7 @@ class Offload:
             self._executor = None
             sys.setswitchinterval(usual)
 
-    async def run(self, size: int, work: Callable[[*Args], T], *args: *Args) -> T:
+    async def run[*Args, T](self, size: int, work: Callable[[*Args], T], *args: *Args) -> T:
         """`work` changes nothing that other requests use, and does not touch the host. `size`: bytes of its input."""
         if size < LARGE or self._executor is None:
             return work(*args)

@@ -8,7 +8,6 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
-from typing import Generic, ParamSpec, TypeVar
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver import errors
@@ -28,10 +27,6 @@ from cluster._kubernetes.apiserver.fault_injection import STREAMS, inject_fault,
 from cluster._kubernetes.apiserver.flowcontrol import FlowController, Ticket, too_many_requests
 from cluster._world.host import NO_API_FAULT, Host
 
-Answer = TypeVar("Answer")
-P = ParamSpec("P")
-T = TypeVar("T")
-
 MAX_QUEUE_WAIT = 15.0
 """Seconds that a request waits for a seat (Kubernetes: a quarter of its time)."""
 MAX_ROLES_WAIT = 30.0
@@ -44,7 +39,7 @@ _LONGER_VERBS = frozenset(
 DECISION_ANNOTATION = "authorization.k8s.io/decision"
 
 
-class ApiRequest(ABC, Generic[Answer]):
+class ApiRequest[Answer](ABC):
     """One request as its transport reads it. The pipeline calls the methods in the order in which they stand here."""
 
     user: UserInfo = ANONYMOUS
@@ -82,7 +77,7 @@ class ApiRequest(ABC, Generic[Answer]):
         """HTTP's code; 0 for a stream, which is not over yet."""
 
 
-class ExternalRequest(ApiRequest[Answer]):
+class ExternalRequest[Answer](ApiRequest[Answer]):
     """A request from outside of the cluster's own components: it needs permission."""
 
     headers: Mapping[str, str]
@@ -111,7 +106,7 @@ class RequestPipeline:
         self._audit_log = audit_log
         self._deadlines = Deadlines()
 
-    async def serve(self, request: ApiRequest[Answer]) -> Answer:
+    async def serve[Answer](self, request: ApiRequest[Answer]) -> Answer:
         """The answer, or a StatusError."""
         audit = request.audit = AuditContext(self._audit_log)
         seat: Ticket | None = None
@@ -143,7 +138,7 @@ class RequestPipeline:
             audit.complete(code)
         return answer
 
-    async def _impersonate(self, request: ExternalRequest[Answer]) -> None:
+    async def _impersonate[Answer](self, request: ExternalRequest[Answer]) -> None:
         requester = request.user
         request.user = await self._retry_forbidden(
             lambda: impersonated_user(requester, request.headers, self.authorizers)
@@ -169,14 +164,14 @@ class RequestPipeline:
             raise
         return ticket
 
-    def _is_allowed(self, request: ExternalRequest[Answer]) -> bool:
+    def _is_allowed[Answer](self, request: ExternalRequest[Answer]) -> bool:
         user, attributes = request.user, request.attributes()
         for authorizer in self.authorizers:
             if authorizer.allows(user, attributes):
                 return True
         return False
 
-    async def _authorize_again(self, request: ExternalRequest[Answer]) -> None:
+    async def _authorize_again[Answer](self, request: ExternalRequest[Answer]) -> None:
         """Raises Forbidden, but not before the roles are there that may allow the request."""
         user, attributes, annotations = request.user, request.attributes(), request.audit.annotations
         if not self.roles_ready.is_set():
@@ -191,7 +186,7 @@ class RequestPipeline:
             annotations[DECISION_ANNOTATION] = "forbid"
             raise
 
-    async def _retry_forbidden(self, decide: Callable[[], T]) -> T:
+    async def _retry_forbidden[T](self, decide: Callable[[], T]) -> T:
         """A refusal counts only if it stands on roles as new as the store's: a right that was granted a moment ago
         through another apiserver is valid here too. (In Kubernetes it takes until the watch has delivered it.)"""
         try:
@@ -202,7 +197,7 @@ class RequestPipeline:
         await self.refresh_roles()
         return decide()
 
-    async def _execute(self, request: ApiRequest[Answer], call: Call | None) -> Answer:
+    async def _execute[Answer](self, request: ApiRequest[Answer], call: Call | None) -> Answer:
         """Run the handler within the request's time, once the store has been read, unless an injected fault prevents
         it."""
         if call is None:
@@ -228,7 +223,7 @@ class RequestPipeline:
                 raise errors.not_ready() from None
             raise errors.timed_out(written=call.wrote) from None
 
-    def count_watch(self, user: UserInfo, run: Callable[P, Awaitable[None]]) -> Callable[P, Awaitable[None]]:
+    def count_watch[**P](self, user: UserInfo, run: Callable[P, Awaitable[None]]) -> Callable[P, Awaitable[None]]:
         """`run`, which counts as one of the user's watches until it ends. TooManyRequests."""
         if not self.flow_control.acquire_watch(user):
             return run

@@ -1,17 +1,15 @@
 """How a reconciler says why it writes or waits. `controller_words` has the sentence of each rule."""
 
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.view import View
 from cluster._world.decisions.values import Aspect, Awaited, Counted, Decision, Saw, Trigger, saw, subject_of
 from cluster.controllers.plan import Create, Object, Update, Write
 
-_W = TypeVar("_W", bound=Write)
 
-
-def decided(write: _W, rule: str, /, *because: Trigger, **facts: Any) -> _W:
+def decided[W: Write](write: W, rule: str, /, *because: Trigger, **facts: Any) -> W:
     """Returns the write with its reason. The decision's subject is the object that is written."""
     return replace(write, decision=Decision(written_subject(write), rule, facts, because))
 

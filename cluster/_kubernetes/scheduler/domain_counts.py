@@ -5,7 +5,7 @@ A domain is one value of a node label, such as a zone or a host name.
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from cluster._kubernetes.api.selectors import Selector
 from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
@@ -14,7 +14,6 @@ from cluster._kubernetes.scheduler.terms import Term
 MAX_QUERIES = 1024
 """The number of queries whose counts are kept. One that was dropped costs a look at the pods that it selects."""
 
-K = TypeVar("K", bound=Hashable)
 Label = tuple[str, str]
 NodeTest = Callable[[NodeInfo], bool]
 
@@ -27,7 +26,7 @@ def tally(counts: dict[Any, int], key: Any, more: int) -> None:
         counts.pop(key, None)
 
 
-class SelectorIndex(Generic[K]):
+class SelectorIndex[K: Hashable]:
     """Finds the few selectors that may match a pod, without a look at the others."""
 
     def __init__(self) -> None:

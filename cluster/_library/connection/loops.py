@@ -9,7 +9,7 @@ import weakref
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager
 from contextvars import Context
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import OwnCodeError, UsageError
 from cluster._base.expendable_thread import ExpendableThread
@@ -17,12 +17,10 @@ from cluster._base.expendable_thread import ExpendableThread
 if TYPE_CHECKING:
     from cluster._world.sim import SimWorld
 
-T = TypeVar("T")
-H = TypeVar("H", bound=AbstractAsyncContextManager[Any, None])
 _SIGNAL_DELAY = 0.2
 
 
-class _Call(Generic[T]):
+class _Call[T]:
     """A coroutine that can be cancelled before or after it has begun."""
 
     def __init__(self, work: Coroutine[Any, Any, T]) -> None:
@@ -44,7 +42,9 @@ class _Call(Generic[T]):
         self._cancelled = True
 
 
-def _wait(future: concurrent.futures.Future[T], call: _Call[T], in_loop: Callable[[Callable[[], None]], object]) -> T:
+def _wait[T](
+    future: concurrent.futures.Future[T], call: _Call[T], in_loop: Callable[[Callable[[], None]], object]
+) -> T:
     """Returns the call's result. On Ctrl-C the call is cancelled, and has cleaned up when this raises."""
     __tracebackhide__ = True
     try:
@@ -70,7 +70,7 @@ class ThreadLoop:
         self._thread = threading.Thread(target=self._loop.run_forever, name="capstan", daemon=True)
         self._thread.start()
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, work: Coroutine[Any, Any, T]) -> T:
         call = _Call(work)
         return _wait(asyncio.run_coroutine_threadsafe(call.run(), self._loop), call, self._loop.call_soon_threadsafe)
 
@@ -109,7 +109,7 @@ class VirtualLoop:
         """Whether a user's host has blocked the world's thread for good."""
         return self._thread.error is not None
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Returns the result of `work`. It runs in another thread, since this one may have a loop already, as in a
         notebook, and since Ctrl-C must not end a component in the middle of its turn."""
         if self._thread.error is not None:
@@ -141,7 +141,7 @@ class Caller:
     def is_open(self) -> bool:
         return self.loop is not None
 
-    def begin(self, start: Coroutine[Any, Any, T]) -> T:
+    def begin[T](self, start: Coroutine[Any, Any, T]) -> T:
         """Makes the first call, and closes the loop if that fails."""
         try:
             return self.call(start)
@@ -151,7 +151,7 @@ class Caller:
                 loop.close()
             raise
 
-    def call(self, work: Coroutine[Any, Any, T]) -> T:
+    def call[T](self, work: Coroutine[Any, Any, T]) -> T:
         __tracebackhide__ = True
         if self.loop is None:
             work.close()
@@ -170,7 +170,7 @@ class Caller:
             loop.close()
 
 
-def simulate(
+def simulate[H: AbstractAsyncContextManager[Any, None], T](
     seed: int,
     start: Callable[[SimWorld], Awaitable[H]],
     main: Callable[[H], Awaitable[T]],

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar, cast
+from typing import cast
 
 from cluster._base.durable import replacing
 from cluster._base.errors import UsageError
@@ -19,10 +19,9 @@ from cluster._experiments.scenario.yaml_source import suggest
 
 MESSAGES, BODY = "messages", "body"
 """The table that has bodies on request, and their column."""
-_Table = TypeVar("_Table")
 
 
-def find_table(name: str, tables: Mapping[str, _Table]) -> _Table:
+def find_table[Table](name: str, tables: Mapping[str, Table]) -> Table:
     """Returns the table of this name. Raises UsageError with the nearest one."""
     if not isinstance(name, str) or name not in tables:
         raise UsageError(f"there is no table {name!r}", remedy=suggest(str(name), tables))

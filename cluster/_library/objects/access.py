@@ -6,7 +6,7 @@ import os
 import textwrap
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api.kinds import KINDS, key_for, kind_key
@@ -18,7 +18,6 @@ from cluster._library.objects.kind_resolver import KindResolver, definitions_fir
 from cluster._library.objects.kinds import resolve
 from cluster._library.objects.manifests import Document, documents, parse
 
-T = TypeVar("T")
 Given = str | os.PathLike[str] | Mapping[str, Any] | Sequence[Any]
 """A path, YAML text, an object, or a list of any of these."""
 DEFINITION = "CustomResourceDefinition"
@@ -73,7 +72,7 @@ async def locate(client: Client, kind: str, namespace: str) -> tuple[str, str]:
     return key_for(found.kind, f"{found.group}/{found.version}".lstrip("/")), namespace if found.namespaced else ""
 
 
-async def unless_missing(request: Awaitable[T]) -> T | None:
+async def unless_missing[T](request: Awaitable[T]) -> T | None:
     try:
         return await request
     except StatusError as error:

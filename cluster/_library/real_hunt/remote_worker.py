@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+from typing import Any, Concatenate, cast
 
 from cluster._base.errors import UsageError
 from cluster._containers.images.tree_copy import TreeWriter, batches
@@ -18,8 +18,6 @@ from cluster._library.real_hunt.supplies import Supplies
 from cluster._library.real_hunt.workspace import LEASE, WorkerLost, Workspace, serve
 from cluster._world.proc.remove_tree import remove_tree
 
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 _POLL = 2.0
 """Seconds for which one call waits for a run. Ctrl-C takes so long, and Dask logs a line for each call."""
 _READING_IMAGES = 900.0
@@ -84,13 +82,13 @@ class RemoteWorker:
         finally:
             remove_tree(part)
 
-    def _call(self, method: Callable[Concatenate[Workspace, _P], _T], *arguments: _P.args, **_: _P.kwargs) -> _T:
+    def _call[**P, T](self, method: Callable[Concatenate[Workspace, P], T], *arguments: P.args, **_: P.kwargs) -> T:
         if self._stopping.is_set():
             raise WorkerLost("the hunt has ended")
         self._called = time.monotonic()
         seconds = _READING_IMAGES if method.__name__ in ("reserve", "install") else LEASE
         try:
-            return cast(_T, self._run(seconds, serve, self._token, method, arguments))
+            return cast(T, self._run(seconds, serve, self._token, method, arguments))
         except UsageError as error:
             text = f"the worker {self._address} cannot make these runs: {error.args[0]}"
             raise UsageError(text, place="--dask", remedy=error.remedy) from None

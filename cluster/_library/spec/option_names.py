@@ -2,11 +2,9 @@
 
 import copy
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import click
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 class Renamed(click.Option):
@@ -27,12 +25,14 @@ class Renamed(click.Option):
         return click.Option.get_error_hint(self.current, ctx)
 
 
-def renamed(*declarations: str, was: str | Sequence[str], **attributes: Any) -> Callable[[F], F]:
+def renamed[F: Callable[..., Any]](*declarations: str, was: str | Sequence[str], **attributes: Any) -> Callable[[F], F]:
     """Declares an option as `click.option` does. `was` names its earlier spellings, a switch as `--on/--off`."""
     return click.option(*declarations, cls=Renamed, was=[was] if isinstance(was, str) else was, **attributes)
 
 
-def cluster_option(default: str | None = "dev", text: str = "Name of the cluster.") -> Callable[[F], F]:
+def cluster_option[F: Callable[..., Any]](
+    default: str | None = "dev", text: str = "Name of the cluster."
+) -> Callable[[F], F]:
     """Declares `--cluster`, which kind calls `--name`."""
     return renamed("--cluster", was="--name", default=default, metavar="NAME", show_default=bool(default), help=text)
 

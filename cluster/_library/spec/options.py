@@ -5,7 +5,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 from click.core import ParameterSource
@@ -30,7 +30,6 @@ from cluster._library.spec.store_options import PLACE, check_options, options_of
 from cluster._library.spec.subnets import free_subnet
 from cluster._world.proc.log_levels import LEVELS
 
-F = TypeVar("F", bound=Callable[..., Any])
 LIFETIME = click.IntRange(1, 36500)
 """Range of a certificate's lifetime in days."""
 SIMULATED = (
@@ -209,7 +208,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
     return spec
 
 
-def etcd_options(function: F) -> F:
+def etcd_options[F: Callable[..., Any]](function: F) -> F:
     for name, text in reversed(FLAGS.items()):
         function = click.option(f"--{name.replace('_', '-')}", name, default="", help=text)(function)
     return function
@@ -332,7 +331,7 @@ def _declared(**options: Any) -> None:
     """Holds the declarations, from which the command's help is made too."""
 
 
-def up_options(function: F) -> F:
+def up_options[F: Callable[..., Any]](function: F) -> F:
     """Gives a click command the options of `up`."""
     vars(function).setdefault("__click_params__", []).extend(reversed(_declared.params))
     return function

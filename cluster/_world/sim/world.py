@@ -16,7 +16,7 @@ from contextvars import Context, copy_context
 from dataclasses import replace
 from random import Random
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 from cluster._base.errors import InvariantViolation, OwnCodeError, UsageError
 from cluster._base.node_hosts import kubelet_of
@@ -45,7 +45,6 @@ from cluster._world.sim.task import SimTask
 if TYPE_CHECKING:
     from cluster._world.sim.boot_logs import BootLogs
 
-T = TypeVar("T")
 
 RELEASE_INTERVAL = 30.0
 RELEASE_BOOTS = 6
@@ -130,7 +129,7 @@ class SimWorld:
             if self._collecting:
                 gc.enable()
 
-    def run(self, scenario: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, scenario: Coroutine[Any, Any, T]) -> T:
         """Run the scenario to its end; raises what it raises, or the first failure of a component."""
         collecting = gc.isenabled()
         gc.disable()  # abandoned coroutines must not be closed in the middle of a run
@@ -141,7 +140,7 @@ class SimWorld:
                 gc.enable()
         return result
 
-    def outside_loop(self, function: Callable[[], T]) -> T:
+    def outside_loop[T](self, function: Callable[[], T]) -> T:
         """Calls a function that may fork, from a task. A child process forgets asyncio's loop."""
         current = asyncio.current_task()
         assert current is not None
@@ -153,7 +152,7 @@ class SimWorld:
             _set_running_loop(self.loop)
             _enter_task(self.loop, current)
 
-    def keeping_tasks(self, function: Callable[[], T]) -> T:
+    def keeping_tasks[T](self, function: Callable[[], T]) -> T:
         """Calls a function that may fork, while the loop does not run. A child process forgets asyncio's tasks."""
         tasks = asyncio.all_tasks(self.loop)
         try:

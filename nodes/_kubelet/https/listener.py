@@ -10,7 +10,7 @@ import ssl
 from collections.abc import Coroutine
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from aiohttp import web
 
@@ -26,7 +26,6 @@ from nodes._kubelet.config import Config
 from nodes._kubelet.https.access import Credentials
 from nodes._kubelet.https.pages import Pages
 
-T = TypeVar("T")
 RETRIES = Backoff(0.5, 60.0)
 IDLE_SECONDS = 90.0
 """An unused connection is closed after this time, which is longer than Prometheus' default interval."""
@@ -96,6 +95,6 @@ class Listener:
         self._host.note("listen-failed", {"ip": ip, "port": port, "error": error})
 
 
-def _on(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> asyncio.Future[T]:
+def _on[T](loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> asyncio.Future[T]:
     """Runs `work` on a loop that may be another one. Cancelling the result cancels it there."""
     return asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, loop))

@@ -5,7 +5,7 @@ Unknown fields of newer versions are ignored.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cluster._base.errors import StatusError
 from store.engines.etcd.protobuf import (
@@ -31,8 +31,6 @@ from store.mvcc.values import (
     Txn,
     TxnResult,
 )
-
-T = TypeVar("T")
 
 RANGE, TXN, COMPACT = "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Compact"
 WATCH = "/etcdserverpb.Watch/Watch"
@@ -119,7 +117,7 @@ def range_request(query: Range, *, serializable: bool = False) -> bytes:
     )
 
 
-def _look_up(table: Mapping[str, T], name: str, what: str) -> T:
+def _look_up[T](table: Mapping[str, T], name: str, what: str) -> T:
     if name not in table:
         raise StatusError("BadRequest", f"{what} {name!r}: one of {', '.join(map(repr, table))}")
     return table[name]

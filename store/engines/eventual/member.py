@@ -8,7 +8,7 @@ and `replication` handle clients and peers.
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._world.decisions.conflicts import writes_dropped
@@ -28,7 +28,6 @@ from store.snapshot.format import SnapshotError
 
 __all__ = ["Config", "EventualMember", "run"]
 
-T = TypeVar("T")
 Change = Callable[[], Callable[[], None]]
 """A function that changes the replica, and returns a callback for when the change is durable."""
 
@@ -132,7 +131,7 @@ class EventualMember:
         else:
             read()
 
-    def read_durable(self, read: Callable[[], T]) -> asyncio.Future[T]:
+    def read_durable[T](self, read: Callable[[], T]) -> asyncio.Future[T]:
         """The result of `read`, called as by `when_durable`."""
         future: asyncio.Future[T] = self._loop.create_future()
 
@@ -143,7 +142,7 @@ class EventualMember:
         self.when_durable(settle)
         return future
 
-    def apply_change(self, change: Callable[[], T]) -> asyncio.Future[T]:
+    def apply_change[T](self, change: Callable[[], T]) -> asyncio.Future[T]:
         """Submit a change, and return its result when it is durable. StatusError TooManyRequests."""
         future: asyncio.Future[T] = self._loop.create_future()
 

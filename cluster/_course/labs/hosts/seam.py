@@ -5,7 +5,7 @@ import zlib
 from collections.abc import Callable, Coroutine, Mapping
 from functools import cached_property
 from pathlib import Path
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from cluster._base.errors import HaltError
 from cluster._base.program import command_line
@@ -17,8 +17,6 @@ from cluster._course.labs.process.modules import Modules
 from cluster._course.labs.process.stopwatch import Stopwatch
 from cluster._course.labs.process.worker import describe
 from cluster._world.host import Host
-
-T = TypeVar("T")
 
 INTERFACE = "interface"
 """The rule that an exception or an answer of the wrong type breaks."""
@@ -49,7 +47,7 @@ class Seam:
         """Returns a module of this host's own copy of the solution."""
         return Modules(self.code.files, self.code.imports, zlib.crc32(f"{self.name}/{self._boot}".encode())).load
 
-    def call(self, function: Callable[..., T], *args: Any) -> T:
+    def call[T](self, function: Callable[..., T], *args: Any) -> T:
         if self.error is not None:
             raise self.error
         self._last_call = function.__name__.lstrip("_")
@@ -61,7 +59,7 @@ class Seam:
         except BaseException as error:
             self.stop(INTERFACE, describe(error))
 
-    def ask(self, method: Callable[..., T], *args: Any) -> T:
+    def ask[T](self, method: Callable[..., T], *args: Any) -> T:
         """Calls a method of a shell as the grader does: values are copied, and the result has its annotated type."""
         readers, read_result = values.readers(method.__func__)  # type: ignore[attr-defined]
         given = [read(value) for read, value in zip(readers, values.decode(values.encode(args)), strict=True)]

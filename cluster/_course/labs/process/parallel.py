@@ -14,13 +14,9 @@ from dataclasses import replace
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from types import FrameType
-from typing import Generic, TypeVar
 
 from cluster._course.labs.simulation import Solution
 from cluster._world.proc.platform import can_fork_safely
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 EFFORT_OF_A_WORKER = 5
 """A worker is started for so many items of a lab whose `cost` is 1. Fewer do not repay its start."""
@@ -43,7 +39,7 @@ def become_worker(number: int, jobs: int, leave: Callable[[int, FrameType | None
         os.sched_setaffinity(0, cores[number::jobs] or [cores[number % len(cores)]])
 
 
-def in_order(solution: Solution, work: Callable[[Solution, T], R], items: Sequence[T]) -> Generator[R]:
+def in_order[T, R](solution: Solution, work: Callable[[Solution, T], R], items: Sequence[T]) -> Generator[R]:
     """Yields `work(solution, item)` for each item. Closing the generator ends the workers."""
     jobs = min(solution.jobs, len(items), len(items) * solution.lab.cost // EFFORT_OF_A_WORKER)
     done = 0
@@ -60,7 +56,7 @@ def in_order(solution: Solution, work: Callable[[Solution, T], R], items: Sequen
         yield work(solution, item)
 
 
-class _Workers(Generic[T, R]):
+class _Workers[T, R]:
     """Each worker gets the index of the next item when it is idle, since some items take far longer than others."""
 
     def __init__(self, solution: Solution, work: Callable[[Solution, T], R], items: Sequence[T]) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.process.client import SolutionError, one_line
@@ -16,11 +16,10 @@ from cluster._course.labs.scenarios.requests import BROKEN, OK, Answer, Explanat
 from cluster._course.labs.search.world import Outcome
 from cluster._course.labs.simulation import Failure, Simulation, Solution
 
-T = TypeVar("T")
 _LONGEST_ORDER = 100_000
 
 
-def _ask(solution: Solution, each: Prepared, kind: type[T], verb: str, *arguments: Any) -> T:
+def _ask[T](solution: Solution, each: Prepared, kind: type[T], verb: str, *arguments: Any) -> T:
     """Raises SolutionError."""
     lab, trial = solution.lab, each.trial
     given = {name: each.files[name] for name in needed_by([trial.file], each.files) if name.endswith(".py")}

@@ -2,12 +2,9 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import TypeVar
 
 from cluster._course.labs.search.holding import MOST_MESSAGES, Row
 from cluster._course.labs.simulation import Simulation
-
-T = TypeVar("T")
 
 
 def counted_row(word: str, way: int, topic: str, play: Callable[[Simulation, int], bool]) -> Row:
@@ -23,7 +20,7 @@ def counted_row(word: str, way: int, topic: str, play: Callable[[Simulation, int
     return Row(word, way, topic, lambda sim: partial(case, sim))
 
 
-def listed_rows(word: str, topic: str, play: Callable[[Simulation, T], None], cases: Sequence[T]) -> Iterator[Row]:
+def listed_rows[T](word: str, topic: str, play: Callable[[Simulation, T], None], cases: Sequence[T]) -> Iterator[Row]:
     """Yields as many rows as it takes to play each of the cases."""
 
     def play_one(part: Sequence[T], sim: Simulation, number: int) -> bool:

@@ -3,7 +3,6 @@
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import count, cycle, product
-from typing import TypeVar
 
 from cluster._course.labs.search.holding import Case, Row
 from cluster._course.labs.search.stage import Operation, Stage
@@ -19,10 +18,8 @@ LEFTOVERS = 29
 MOMENT = 10 * COMMIT_SECONDS
 RETRY_SECONDS = 1.0
 
-T = TypeVar("T")
 
-
-def _cases(scene: Callable[[Simulation, FaultyCrowdShell, T], None], variants: Sequence[T], sim: Simulation) -> Case:
+def _cases[T](scene: Callable[[Simulation, FaultyCrowdShell, T], None], variants: Sequence[T], sim: Simulation) -> Case:
     shell = sim.start("crowd", FaultyCrowdShell)
 
     def play(number: int) -> bool:

@@ -7,7 +7,6 @@ messages and the judgement are those of `held_service`. A few rows hold nothing 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import combinations, permutations, product
-from typing import Generic, TypeVar
 
 from cluster._course.labs.search.held_service import (
     AFTERMATH_SECONDS,
@@ -42,10 +41,8 @@ FILLERS = 6
 BUSY_READS = 5
 """So many reads put a shard's counters ahead of those of the other shards."""
 
-Stage = TypeVar("Stage", bound=HeldService)
 
-
-class Upheaval(Generic[Stage]):
+class Upheaval[Stage: HeldService]:
     """Holds back the k-th message and all later ones from and to its client, while a subclass acts in `during`."""
 
     def __init__(self, stage: Stage) -> None:
@@ -132,7 +129,7 @@ def _elect(server: Server) -> None:
     sim.run(ELECTION_SECONDS, group.leader)
 
 
-class Election(Upheaval[Stage]):
+class Election[Stage: HeldService](Upheaval[Stage]):
     """A server is elected, and gets a new request and the held message before it has committed anything."""
 
     def __init__(self, stage: Stage) -> None:
@@ -177,7 +174,7 @@ class Election(Upheaval[Stage]):
         self.stage.pause()
 
 
-class Restarted(Election[Stage]):
+class Restarted[Stage: HeldService](Election[Stage]):
     """The leader restarts and leads again, so whatever it has counted in its memory begins anew."""
 
     def during(self, sprung: Parcel) -> None:
@@ -190,7 +187,7 @@ class Restarted(Election[Stage]):
             self.elect(leader)
 
 
-class Reelected(Election[Stage]):
+class Reelected[Stage: HeldService](Election[Stage]):
     """The leader is replaced, and later leads again with all that it has kept in its memory."""
 
     def during(self, sprung: Parcel) -> None:
@@ -453,7 +450,7 @@ def _stuck_moves(down: str, giver: str, taker: str, sim: Simulation) -> Case:
 _ELECTIONS = "a message is held back while servers restart, catch up or are elected again"
 
 
-def _rows(
+def _rows[Stage: HeldService](
     way: int,
     topic: str,
     upheaval: Callable[[Stage], Upheaval[Stage]],

@@ -5,7 +5,6 @@ Each scene is played with the rising counts of `bounds.counts`, the last of whic
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import TypeVar
 
 from cluster._course.labs.shells import Object
 from cluster._course.labs.shells.cache import CacheShell, version_of
@@ -19,11 +18,10 @@ from cluster._kubernetes.api.meta import name_of, owner_reference, uid_of
 MOST_OBJECTS = 4500
 """A right solution may look at all objects in each call, so that more of them could use up its CPU time."""
 
-T = TypeVar("T")
 Scene = Callable[[Simulation, int], None]
 
 
-def _batches(items: Sequence[T]) -> Iterator[Sequence[T]]:
+def _batches[T](items: Sequence[T]) -> Iterator[Sequence[T]]:
     for first in range(0, len(items), BATCH):
         yield items[first : first + BATCH]
 

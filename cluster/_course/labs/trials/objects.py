@@ -1,15 +1,13 @@
 """Stands in for an apiserver in the trials of controllers. Objects have uids and revisions, and their past is kept."""
 
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._course.labs.process.client import SolutionError
 from cluster._course.labs.shells import Object
 from cluster._kubernetes.api.meta import name_of
 
-T = TypeVar("T")
 
-
-def field(obj: Any, path: str, kind: type[T]) -> T:
+def field[T](obj: Any, path: str, kind: type[T]) -> T:
     """Returns a field of an object that a solution has made. Raises SolutionError if it is not of this type."""
     for name in path.split("."):
         obj = obj.get(name) if isinstance(obj, dict) else None

@@ -4,15 +4,12 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from itertools import pairwise
-from typing import TypeVar
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.raft_member import Member, is_quorum, member_names
 from cluster._course.labs.trials.rationing import among_first
 from cluster.labs.raft import Ready
 from store.raft.messages import Append, AppendReply, Entry, Message, PreVote, Vote, VoteReply
-
-T = TypeVar("T")
 
 THOROUGH_EVERY = 10
 """A seed that is a multiple of this plays every variant of a case, and the cases of the earlier labs."""
@@ -32,7 +29,7 @@ def _seeds_of_its_kind(sim: Simulation) -> list[int]:
     return [seed for seed in sim.solution.seeds if (seed % THOROUGH_EVERY == 0) == thorough(sim)]
 
 
-def variants(sim: Simulation, items: Sequence[T]) -> Sequence[T]:
+def variants[T](sim: Simulation, items: Sequence[T]) -> Sequence[T]:
     """Returns all items in a thorough seed, and one of them in the others."""
     return items if thorough(sim) else [sim.rng.choice(items)]
 
@@ -148,14 +145,14 @@ class Case:
         if self._may_campaign and self._campaigned > before:
             raise EndCase
 
-    def ask(self, request: Message, kind: type[T]) -> T | None:
+    def ask[T](self, request: Message, kind: type[T]) -> T | None:
         """Gives a request, and returns the member's reply of that kind."""
         self.sent.clear()
         self.give(request)
         self._wait(SLACK, lambda: self._replies(request, kind))
         return next(reversed(self._replies(request, kind)), None)
 
-    def _replies(self, request: Message, kind: type[T]) -> list[T]:
+    def _replies[T](self, request: Message, kind: type[T]) -> list[T]:
         return [message for message in self.sent if message.dst == request.src and isinstance(message, kind)]
 
     def require(self, holds: object, rule: str, sentence: str, *, unsafe: bool = False) -> None:

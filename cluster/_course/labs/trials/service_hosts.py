@@ -5,8 +5,9 @@ from functools import partial
 from math import inf
 from typing import Any, Protocol, cast
 
+from cluster._course.labs.shells import Shell
 from cluster._course.labs.shells.service import ClientShell, ServerShell, Turn
-from cluster._course.labs.simulation import S, Simulation
+from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.raft_cluster import Cluster
 from cluster._course.labs.trials.raft_member import Member
 from cluster.labs.raft import Ready
@@ -193,7 +194,7 @@ class _Prefixed:
     def now(self) -> float:
         return self._sim.now
 
-    def start(self, host: str, shell: type[S]) -> S:
+    def start[S: Shell](self, host: str, shell: type[S]) -> S:
         return self._sim.start(self._prefix + host, shell)
 
     def note(self, host: str, event: str, **data: Any) -> None:

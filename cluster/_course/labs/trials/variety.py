@@ -2,15 +2,12 @@
 
 from collections.abc import Callable, Sequence
 from random import Random
-from typing import TypeVar
 
 from cluster._course.labs.shells import Object
 from cluster._course.labs.simulation import Simulation
 
-T = TypeVar("T")
 
-
-def some(rng: Random, items: Sequence[T], most: int) -> list[T]:
+def some[T](rng: Random, items: Sequence[T], most: int) -> list[T]:
     """Returns none, one or up to `most` of the items, in any order."""
     return rng.sample(items, rng.randint(0, most))
 

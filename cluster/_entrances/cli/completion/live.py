@@ -4,7 +4,6 @@ import asyncio
 import os
 import threading
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.cli.typed_line import TypedLine
@@ -14,7 +13,6 @@ from cluster._library.objects.kinds import DEFINITION, api_kind, resolve
 from cluster._world.held_faults.listing import by_fault, faults_in
 from cluster._world.wire import WireError
 
-T = TypeVar("T")
 PATIENCE = 2.0
 """Seconds for which the shell may stand still. Clusters here are broken on purpose, so this limit is often reached."""
 
@@ -51,7 +49,7 @@ def custom_kinds(line: TypedLine) -> list[str]:
     return [each["spec"]["names"]["plural"] for each in objects(line, DEFINITION)]
 
 
-def _ask(line: TypedLine, question: Callable[[Session], Awaitable[T]]) -> T | None:
+def _ask[T](line: TypedLine, question: Callable[[Session], Awaitable[T]]) -> T | None:
     async def ask() -> T:
         async with (
             asyncio.timeout(PATIENCE),

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
@@ -96,7 +96,6 @@ def _stamp(stamp: Sequence[Any]) -> str:
     return f"{replica} at {wall / 1e6:.6f}+{logical}"
 
 
-T = TypeVar("T")
 ANSWER = 0.5
 """Timeout, in seconds, of a request for a member's status."""
 _RUNNING_TIMEOUT = 2.0

@@ -4,7 +4,7 @@ import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, is_dataclass
 from random import Random
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.context import COMMANDS, RunContext
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from cluster._experiments.history.run import Eviction
     from cluster._world.power import VolumeLoss
 
-Found = TypeVar("Found")
 Undo = Callable[[], Awaitable[None]]
 EvidenceKind = Literal["rules", "ends", "stops", "boots", "done"]
 """What shows that a fault took effect. "rules": the messages that its rules hit; "ends", "stops", "boots": the journal
@@ -123,7 +122,7 @@ class ActionContext:
         if self.on_storing is not None:
             await self.on_storing(targets, holder)
 
-    def mark_resolved(self, found: Found) -> Found:
+    def mark_resolved[Found](self, found: Found) -> Found:
         """Set `since` to now. Returns `found`, the resolved targets."""
         self.since = self.context.log.now()
         return found

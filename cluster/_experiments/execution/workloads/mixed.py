@@ -7,7 +7,7 @@ delete, write two keys at once, hold leases and compact. Operations on the regis
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.inspection import ANSWERS, WATCHES
@@ -16,8 +16,6 @@ from cluster._experiments.execution.inspection.calls import Call, HeldLease
 from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient
 from cluster._experiments.execution.workloads.register import store_key
 from store.client.client import Compare, Delete, DeleteResult, Put, Range, RangeResult, TxnResult, prefix_end
-
-Answer = TypeVar("Answer")
 
 UNDER_FAULTS = ("Timeout", "NotLeader", "NoQuorum", "Dropped", "TooManyRequests", "ServiceUnavailable", "NoSpace")
 """The errors that faults can cause. Any other comes from the request itself, or is a mistake of the store."""
@@ -101,7 +99,7 @@ class _User:
         self._inspector.counts["calls ok"] += 1
         return answer
 
-    async def _try(self, request: Awaitable[Answer], *also: str) -> Answer | StatusError:
+    async def _try[Answer](self, request: Awaitable[Answer], *also: str) -> Answer | StatusError:
         try:
             return await request
         except StatusError as error:

@@ -13,7 +13,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
 from cluster._base.errors import StatusError
@@ -30,9 +29,6 @@ from cluster._kubernetes.apiserver.storage.watch_cache import VersionedObject
 from cluster._world.host import Host
 from cluster._world.wire import MAX_OBJECT_DEPTH, nests_deeper, pack
 
-T = TypeVar("T")
-Args = TypeVarTuple("Args")
-
 TIMEOUT = 30.0
 """Seconds for one call of a webhook, as in Kubernetes."""
 
@@ -44,7 +40,7 @@ class ConversionPending(Exception):
         self.fetch = fetch
 
 
-async def with_conversions(work: Callable[[*Args], T], *args: *Args) -> T:
+async def with_conversions[*Args, T](work: Callable[[*Args], T], *args: *Args) -> T:
     """Runs a function until it has all the conversions that it asks for."""
     while True:
         try:

@@ -1,7 +1,7 @@
 """One request in the audit log, from its receipt to its answer: the only code that writes audit records."""
 
 from collections.abc import Awaitable, Callable
-from typing import Any, ParamSpec
+from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver.audit import policy
@@ -9,8 +9,6 @@ from cluster._kubernetes.apiserver.audit.log import AuditLog
 from cluster._kubernetes.apiserver.audit.policy import AuditRecord, AuditRule
 from cluster._kubernetes.apiserver.auth.attributes import UserInfo
 from cluster._kubernetes.apiserver.rest import status as rest_status
-
-P = ParamSpec("P")
 
 
 class AuditContext:
@@ -66,7 +64,7 @@ class AuditContext:
         """The request is over. `code`: HTTP's."""
         self._write(policy.COMPLETE, code)
 
-    def track_stream(self, run: Callable[P, Awaitable[None]], code: int = 200) -> Callable[P, Awaitable[None]]:
+    def track_stream[**P](self, run: Callable[P, Awaitable[None]], code: int = 200) -> Callable[P, Awaitable[None]]:
         """`run`, whose beginning and end are recorded."""
 
         async def recorded(*args: P.args, **kwargs: P.kwargs) -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver.admission.review import Sources
@@ -10,7 +10,6 @@ from cluster._kubernetes.apiserver.outbound.backends import NO_NETWORK, CallFail
 from cluster._world.host import Host
 
 FAILED = "failed to call webhook: "
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +78,7 @@ class WebhookCalls:
         self._turns: dict[str, int] = {}
         """Calls stay with one endpoint of a Service until one fails, as they stay on one connection in Kubernetes."""
 
-    async def call(
+    async def call[T](
         self, target: WebhookTarget, body: Object, seconds: float, read: Callable[[Any], T], about: str = ""
     ) -> T:
         """Returns what `read` makes of the answer, within `seconds` and the webhook's own timeout. Raises ValueError,

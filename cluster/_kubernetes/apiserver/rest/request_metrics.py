@@ -8,7 +8,7 @@ from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Sized
 from dataclasses import dataclass, field, replace
 from functools import cache
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver.rest.handlers import Handlers
@@ -42,7 +42,6 @@ DURATION_BUCKETS = (0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5,
                     2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60)  # fmt: skip
 """Seconds, as the kube-apiserver has them."""
 _USUAL = ("GET", "POST", "PUT", "DELETE")
-T = TypeVar("T")
 
 
 class Labels(NamedTuple):
@@ -155,7 +154,7 @@ class InstrumentedHandlers:
                 self._labels[key] = found
         return found
 
-    def _count_long_running(
+    def _count_long_running[T](
         self, labels: Labels, run: Callable[[T], Awaitable[None]]
     ) -> Callable[[T], Awaitable[None]]:
         async def counted(client: T) -> None:

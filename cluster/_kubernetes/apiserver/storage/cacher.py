@@ -15,7 +15,6 @@ import asyncio
 from contextlib import suppress
 from heapq import heappop, heappush
 from math import inf
-from typing import TypeVar
 
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
@@ -28,8 +27,6 @@ from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, decode
 from cluster._kubernetes.apiserver.storage.watch_cache import StoreEvent, WatchCache
 from cluster._world.host import Host
 from store.client.client import WatchBatch
-
-T = TypeVar("T")
 
 EVERYTHING, NO_END = b"\0", b"\0"
 """The range of all keys."""
@@ -191,7 +188,7 @@ class Cacher:
             return False
         return await self._read_shared(self._freshness, timeout)
 
-    async def _read_shared(self, shared: CoalescedRead[T], timeout: float) -> T:
+    async def _read_shared[T](self, shared: CoalescedRead[T], timeout: float) -> T:
         """A shared read has the timeout of one of its callers. So each is short, and is repeated if need be.
 
         A slow store would answer none of those in time, so there the caller goes on with a long read of its own."""

@@ -2,12 +2,10 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-class CoalescedRead(Generic[T]):
+class CoalescedRead[T]:
     """`request(seconds)` reads a value as it is at some time during the request. A caller that comes later therefore
     needs the next request, which it shares with all callers until that is sent."""
 

@@ -13,7 +13,6 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 from math import floor, inf
-from typing import TypeVar
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
@@ -21,8 +20,6 @@ from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.call import LEAST
 from cluster._kubernetes.apiserver.storage.member_monitor import RECENT, MemberMonitor, MemberState
 from cluster._kubernetes.apiserver.storage.slow_member import SlowMember
-
-T = TypeVar("T")
 
 
 class StoreConnection:
@@ -72,7 +69,7 @@ class StoreConnection:
         if not self.is_slow:
             self.answered_at = _now()
 
-    async def read(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
+    async def read[T](self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
         began, timeout = _now(), min(timeout, self.timing.store_read_timeout)
         try:
             timeout = await self._wait_for_member(MemberState.HAS_LEADER, timeout)
@@ -87,7 +84,7 @@ class StoreConnection:
         self._note_answer(began)
         return answer
 
-    async def write(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
+    async def write[T](self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
         """The error is definite only if the write certainly was not applied, whatever its status code."""
         timeout = min(timeout, self.timing.store_write_timeout)
         reason, end = "Timeout", -inf

@@ -6,7 +6,7 @@ when it has the result itself. So a request waits here for both steps, which sto
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver.storage.coalesced_read import CoalescedRead
@@ -15,8 +15,6 @@ from cluster._world.rpc import Rpc
 from store._slow_disk import FORWARD, READABLE
 from store.engines import KeySpace
 from store.mvcc.values import TxnResult
-
-T = TypeVar("T")
 
 
 class SlowMember:
@@ -30,7 +28,7 @@ class SlowMember:
         self._read_index = CoalescedRead(self._confirm_read_index)
         self._writes: set[asyncio.Task[Any]] = set()
 
-    async def read(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
+    async def read[T](self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
         """A member has the leader confirm one round of reads at a time, and a read waits for the next round."""
         deadline = asyncio.get_running_loop().time() + timeout
         round = asyncio.create_task(self._read_index.read(self._longest))
@@ -42,7 +40,7 @@ class SlowMember:
             round.cancel()
         return answer
 
-    async def write(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
+    async def write[T](self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
         """A member does not take a proposal back, so a write that has timed out may still be applied."""
         write = asyncio.create_task(self._write(request))
         self._writes.add(write)
@@ -55,7 +53,7 @@ class SlowMember:
         revision = await self._store.revision(timeout=timeout)
         await self._rpc.call(self._member(), READABLE, [revision], timeout=timeout)
 
-    async def _write(self, request: Callable[..., Awaitable[T]]) -> T:
+    async def _write[T](self, request: Callable[..., Awaitable[T]]) -> T:
         await self._rpc.call(self._member(), FORWARD, [], timeout=self._longest)
         answer = await request(timeout=self._longest)
         revision = answer.revision if isinstance(answer, TxnResult) else 0
@@ -65,7 +63,7 @@ class SlowMember:
             raise StatusError("Timeout", error.message, definite=False) from None
         return answer
 
-    async def _await_until(self, task: asyncio.Task[T], deadline: float) -> T:
+    async def _await_until[T](self, task: asyncio.Task[T], deadline: float) -> T:
         await asyncio.wait((task,), timeout=deadline - asyncio.get_running_loop().time())
         if not task.done():
             raise StatusError("Timeout", f"{self._member()} waits for its disk", definite=False)

@@ -24,7 +24,7 @@ from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cluster._base.address_plan import is_private
 from cluster._base.addresses import DNS_PORT
@@ -41,8 +41,7 @@ from cluster._world.proc.network.sockets import SocketAddress as SocketAddress
 from cluster._world.proc.network.sockets import in_family, own_address
 from cluster._world.proc.supervisor.control_protocol import Message
 
-_T = TypeVar("_T")
-_Asking = Generator[Message, Message, _T]
+type _Asking[T] = Generator[Message, Message, T]
 _PROTOCOLS = {socket.IPPROTO_TCP: "TCP", socket.IPPROTO_UDP: "UDP", 262: "TCP"}
 """262 is multipath TCP, with which Go listens."""
 _MSG_FASTOPEN = 0x20000000

@@ -10,7 +10,7 @@ import os
 import re
 import time
 from collections.abc import Callable, Iterable
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from cluster._world.proc.volumes.memory import TMPFS_LINK
 
@@ -35,9 +35,6 @@ class Limited(Protocol):
         """The part of its limit that is for Capstan's interpreter."""
 
     def processes(self) -> list[int]: ...
-
-
-C = TypeVar("C", bound=Limited)
 
 
 class FileCharges:
@@ -77,7 +74,7 @@ def _in_tmpfs(folder: str) -> int:
     return (found.f_blocks - found.f_bfree) * found.f_frsize
 
 
-class MemoryWatch(Generic[C]):
+class MemoryWatch[C: Limited]:
     """Decides when each container has to be measured. `stress` returns the bytes that faults count as its own."""
 
     def __init__(self, stress: Callable[[C], int]) -> None:

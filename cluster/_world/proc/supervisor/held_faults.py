@@ -6,7 +6,6 @@ Stopping and booting a process takes time, and a fault in the cluster's store ou
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import asdict
-from typing import TypeVar
 
 from cluster._world.held_faults.machines import Machines, Work
 from cluster._world.held_faults.service import HeldFaults
@@ -16,8 +15,6 @@ from cluster._world.proc.supervisor.control_protocol import STATES, Message
 from cluster._world.proc.supervisor.registry import HostRecord
 from cluster._world.proc.supervisor.stored_faults import StoredFault, StoredFaults
 from cluster._world.proc.supervisor.supervisor import Supervisor
-
-T = TypeVar("T")
 
 
 class _Processes:
@@ -64,7 +61,7 @@ class _Processes:
     async def _poweroff(self, machine: str, cut: PowerCut) -> Sequence[Message]:
         return await self._change(self._hosts_on(machine), self._supervisor.poweroff(machine, asdict(cut)))
 
-    async def _change(self, hosts: Collection[str], work: Awaitable[T]) -> T:
+    async def _change[T](self, hosts: Collection[str], work: Awaitable[T]) -> T:
         """Awaits work that stops or boots hosts. A fault that ended during a kill would find its host still running,
         and not boot it. Two faults that ended during one boot would both find it down."""
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from cluster._world.proc.platform import IS_LINUX
 from cluster._world.proc.process_table import psutil_errors
@@ -20,7 +20,6 @@ from cluster._world.proc.process_table import psutil_errors
 if TYPE_CHECKING:
     import psutil
 
-T = TypeVar("T")
 _OPEN_MAX = 10_240
 _STATES = {b"R": "running", b"D": "disk-sleep", b"T": "stopped", b"t": "stopped", b"Z": "zombie", b"X": "zombie"}
 _PR_SET_PDEATHSIG, _PR_SET_NAME, _PR_SET_CHILD_SUBREAPER = 1, 15, 36
@@ -98,7 +97,7 @@ def many_files() -> None:
             return
 
 
-def _ask(pid: int, question: Callable[[psutil.Process], T], unknown: T) -> T:
+def _ask[T](pid: int, question: Callable[[psutil.Process], T], unknown: T) -> T:
     import psutil
 
     try:

@@ -3,7 +3,7 @@ periods. `log` has the events of a watch."""
 
 import builtins
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
@@ -13,7 +13,6 @@ from cluster.controllers.plan import Object
 from tests.cluster.kubernetes.controllers.objects import NOW
 
 Key = tuple[str, str, str]
-T = TypeVar("T")
 
 
 class FakeApiserver:
@@ -126,7 +125,7 @@ class FakeApiserver:
                 self.remove(key, propagation="Background")
         return found
 
-    def _answer(self, write: Callable[[], T]) -> T:
+    def _answer[T](self, write: Callable[[], T]) -> T:
         """An indefinite error stands for a lost response: the write has succeeded."""
         error = self.broken.pop(0) if self.broken else None
         if error is not None and error.definite:
