@@ -8,6 +8,6 @@ and `survival` reads the answers of `survive` for it. `link_messages` captures w
 `clients` write and read one key, the `ledger` and `cut_writes` judge their answers, and `explain_clients` words them.
 `why` asks the explainer about what was clicked, and `verifying` words what replays say of the answer.
 
-The scripts in assets/ need no build step. Preact 10.29.8 and htm 3.1.1 lie beside them, with their licences.
+The scripts in assets/ need no build step. Preact 11.3.0 and htm 3.1.1 lie beside them, with their licences.
 `python -m bench._screenshot docs/start/live-page.png` takes the manual's picture, and needs Chromium.
 """

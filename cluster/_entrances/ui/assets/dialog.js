@@ -1,6 +1,6 @@
 // What can be done with the link, machine or object that was chosen.
 
-import { Component } from "./preact.min.js";
+import { Component, createRef } from "./preact.min.js";
 import { Comparison } from "./cluster_time.js";
 import { HostChoices, offersReconnect } from "./host_choices.js";
 import { cardName, mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
@@ -136,9 +136,11 @@ function caution() {
 }
 
 export class Dialog extends Component {
+  root = createRef();
+
   componentDidUpdate() {
-    if (!model.chosen) this.base.close();
-    else if (!this.base.open) this.base.showModal();
+    if (!model.chosen) this.root.current.close();
+    else if (!this.root.current.open) this.root.current.showModal();
   }
 
   render() {
@@ -151,7 +153,7 @@ export class Dialog extends Component {
     const inside = whole().federation && !chosen?.cluster && !chosen?.clusters && ((chosen?.inside ?? model.inside) || "hub");
     const title = inside ? `${subject} in ${titleOf(inside)}` : subject;
     const subjects = chosen ? subjectsOf(chosen) : [];
-    return html`<dialog class=${subjects.length || chosen?.comparison ? "with-why" : ""} aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`
+    return html`<dialog ref=${this.root} class=${subjects.length || chosen?.comparison ? "with-why" : ""} aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.root.current && close()}>${chosen && html`
       <div class="stack"><div class="row tight"><h2>${name(title)}</h2><button class="quiet" onClick=${close}>Close</button></div>
         <div class="halves">
           ${Body && html`<div class="stack">${caution() && html`<p class="side tone-unknown">${caution()}</p>`}<${Body} ...${chosen} /></div>`}

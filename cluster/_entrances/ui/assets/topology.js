@@ -1,6 +1,6 @@
 // Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
 
-import { Component } from "./preact.min.js";
+import { Component, createRef } from "./preact.min.js";
 import { isSinceLatestClick, steering } from "./choices.js";
 import { all, byName, cardName, hasApi, model, now, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
@@ -110,10 +110,12 @@ function furnish(drawn, state = shown()) {
 
 // With `fills`, it fits itself into the height of its parent. `tray` is that of ClusterMap. With `showsMessages`, those that wait are buttons.
 export class LiveMap extends Component {
+  root = createRef();
+
   componentDidMount() {
-    this.map = new ClusterMap(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
-    this.observer = new ResizeObserver(() => requestAnimationFrame(() => this.base && this.componentDidUpdate()));
-    if (this.props.fills) this.observer.observe(this.base.parentElement);
+    this.map = new ClusterMap(this.root.current.firstChild, (chosen) => update({ chosen, playing: false }));
+    this.observer = new ResizeObserver(() => requestAnimationFrame(() => this.root.current && this.componentDidUpdate()));
+    if (this.props.fills) this.observer.observe(this.root.current.parentElement);
     this.componentDidUpdate();
   }
 
@@ -138,10 +140,10 @@ export class LiveMap extends Component {
     for (const one of links) one.plain = own.size > FEW_OWN && own.has(one.a) && !one.label;
     drawn.sort((one, other) => byName(one.zone || "", other.zone || "")); // the nodes of a zone stand together
     links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
-    this.base.classList.toggle("plain-links", !counts); // a dot on a link would pass for a message
+    this.root.current.classList.toggle("plain-links", !counts); // a dot on a link would pass for a message
     this.map.tray = this.props.tray;
     this.map.strict = Boolean(this.props.fills) && !PHONE.matches;
-    this.map.room = this.map.strict ? this.base.parentElement.clientHeight : innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0)
+    this.map.room = this.map.strict ? this.root.current.parentElement.clientHeight : innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0) - (model.live.time ? 36 : 0) - (model.live.page?.static ? 50 : 0)
       - (!hasApi() && hasTables(hosts) ? 100 + 36 * Math.min(hosts.length, 7) : 0); // the tables below are to be seen with it
     this.map.show(drawn, links, this.dots(links), notes);
     this.move();
@@ -200,7 +202,7 @@ export class LiveMap extends Component {
       this.pointed = pointed;
       this.move();
     };
-    return html`<div class="map" onPointerEnter=${point(true)} onPointerLeave=${point(false)}><canvas aria-hidden="true"></canvas></div>`;
+    return html`<div class="map" ref=${this.root} onPointerEnter=${point(true)} onPointerLeave=${point(false)}><canvas aria-hidden="true"></canvas></div>`;
   }
 }
 

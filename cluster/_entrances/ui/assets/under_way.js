@@ -1,6 +1,6 @@
 // The messages under way, each with what can be done to it: as a list, and as buttons on the map.
 
-import { Component } from "./preact.min.js";
+import { Component, createRef } from "./preact.min.js";
 import { comesFirst, isFollowed, makeChoice, mayChoose, steering, underWay } from "./choices.js";
 import { model, shown, update } from "./model.js";
 import { Text, empty, html } from "./parts.js";
@@ -49,12 +49,13 @@ function Rows({ messages }) {
 
 /** While the time runs, new messages would push the rows away from under the pointer. So they wait until it leaves. */
 class SteadyRows extends Component {
+  root = createRef();
   newest = Infinity;
   newestDrawn = Infinity;
 
   // New messages come at the top, where a list that is scrolled would hide them.
   componentDidUpdate() {
-    if (this.newest > this.newestDrawn) this.base.parentElement.scrollTop = 0;
+    if (this.newest > this.newestDrawn) this.root.current.parentElement.scrollTop = 0;
     this.newestDrawn = this.newest;
   }
 
@@ -66,7 +67,7 @@ class SteadyRows extends Component {
     };
     if (!this.isPointedAt || model.live.time.stopped || !messages.some(({ order }) => order <= this.newest))
       this.newest = Math.max(...messages.map(({ order }) => order));
-    return html`<div onPointerEnter=${point(true)} onPointerLeave=${point(false)}>
+    return html`<div ref=${this.root} onPointerEnter=${point(true)} onPointerLeave=${point(false)}>
       <${Rows} messages=${messages.filter(({ order }) => order <= this.newest)} /></div>`;
   }
 }

@@ -1,7 +1,7 @@
 // Chains of causes (chain.js of the report). The dialog shows that of what was clicked. Once the user steps through it,
 // it moves beside the map, and the page travels to each step.
 
-import { Component } from "./preact.min.js";
+import { Component, createRef } from "./preact.min.js";
 import { ask, mayChange, model, shown, span, toPresent, travel, update, whole } from "./model.js";
 import { Asked, Card, Command, clock, empty, html, sign } from "./parts.js";
 import { machines } from "./topology.js";
@@ -44,10 +44,12 @@ export const actingHost = () => following() && model.followed.chain.steps[model.
 
 // Give it a `key` that changes with `chain`.
 class Steps extends Component {
+  root = createRef();
+
   componentDidMount() {
     const { chain, step } = this.props;
     const sinceFirst = (time) => `+${(time - chain.steps[0].time).toFixed(2)} s`;
-    const view = new ChainView(this.base, chain, { clock: sinceFirst, command: chain.command, onStep: (number) => stepTo(chain, number) });
+    const view = new ChainView(this.root.current, chain, { clock: sinceFirst, command: chain.command, onStep: (number) => stepTo(chain, number) });
     if (step === undefined) return;
     view.mark(step);
     // The dialog moves the focus when it closes, so this waits for a frame.
@@ -62,7 +64,7 @@ class Steps extends Component {
   }
 
   render() {
-    return html`<div></div>`;
+    return html`<div ref=${this.root}></div>`;
   }
 }
 
