@@ -39,10 +39,12 @@ class TokenKeys:
                 key = load_pem_private_key(pem, password=None)
             except ValueError as error:
                 raise UsageError(f"not a PEM private key: {error}", place="token signing key") from None
-            if not isinstance(key, ec.EllipticCurvePrivateKey):
+            if not (isinstance(key, ec.EllipticCurvePrivateKey) and isinstance(key.curve, ec.SECP256R1)):
                 raise UsageError("not a P-256 key", place="token signing key")
             self._keys[_key_id(key)] = key
         self._first = next(iter(self._keys))
+        self._signer = jwt.Key.load(self._keys[self._first], ALGORITHM)
+        self._verifiers = {name: jwt.Key.load(key.public_key(), ALGORITHM) for name, key in self._keys.items()}
 
     @staticmethod
     def read(path: str) -> TokenKeys:
@@ -53,7 +55,7 @@ class TokenKeys:
             raise UsageError(f"the key that signs tokens cannot be read: {error.strerror}", place=path) from None
 
     def sign(self, claims: Mapping[str, Any]) -> str:
-        return jwt.encode(dict(claims), self._keys[self._first], algorithm=ALGORITHM, headers={"kid": self._first})
+        return jwt.encode(dict(claims), self._signer, headers={"kid": self._first})
 
     def verify(self, token: str) -> dict[str, Any]:
         """The claims, expired or not. UnverifiableToken."""
@@ -63,12 +65,12 @@ class TokenKeys:
             name = jwt.get_unverified_header(token).get("kid") or self._first
         except jwt.InvalidTokenError:
             raise UnverifiableToken("the token is neither a JWT nor a static token of this cluster") from None
-        key = self._keys.get(name)
+        key = self._verifiers.get(name)
         if key is None:
             raise UnverifiableToken("the token is signed by a key that this cluster does not have")
         unchecked = {f"verify_{claim}": False for claim in ("exp", "nbf", "iat", "aud", "iss", "sub", "jti")}
         try:
-            claims: dict[str, Any] = jwt.decode(token, key.public_key(), algorithms=[ALGORITHM], options=unchecked)  # type: ignore[arg-type]
+            claims: dict[str, Any] = jwt.decode(token, key, options=unchecked)  # type: ignore[arg-type]
         except jwt.InvalidTokenError:
             raise UnverifiableToken("the token's signature does not match its claims") from None
         return claims

@@ -36,7 +36,7 @@ def issuer_discovery(api):
     token = api.shell("client", "cat /data/token")
     issuer = jwt.decode(token, options={"verify_signature": False})["iss"]
     provider = expect(fetch(f"{issuer}/.well-known/openid-configuration"), {"issuer": issuer})
-    key = jwt.PyJWKSet.from_dict(fetch(provider["jwks_uri"]))[jwt.get_unverified_header(token)["kid"]].key
+    key = jwt.PyJWKSet.from_dict(fetch(provider["jwks_uri"]))[jwt.get_unverified_header(token)["kid"]]
     claims = jwt.decode(token, key, provider["id_token_signing_alg_values_supported"], audience="us", issuer=issuer)
     expect(claims, {"sub": user_of(api, "default"), "kubernetes.io": {"pod": {"name": "client"}}})
 

@@ -102,7 +102,11 @@ def real_registry(folder):
             if login or path.startswith("public/")
         ]
         claims = {"iss": "tokens", "aud": "registry", "exp": now + day, "nbf": now - day, "access": access}
-        return 200, {}, json.dumps({"token": jwt.encode(claims, key, "ES256", {"x5c": chain})}).encode()
+        return (
+            200,
+            {},
+            json.dumps({"token": jwt.encode(claims, jwt.Key.load(key, "ES256"), headers={"x5c": chain})}).encode(),
+        )
 
     with serving(token) as tokens:
         auth = {"realm": f"http://{tokens}/token", "service": "registry", "issuer": "tokens"}
