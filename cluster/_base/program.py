@@ -1,5 +1,7 @@
 """The command lines that messages and reports suggest, in a form that can be pasted into the user's shell."""
 
+__lazy_modules__ = ["json", "shutil", "urllib.parse"]
+
 import json
 import os
 import shlex

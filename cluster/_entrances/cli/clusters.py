@@ -1,5 +1,7 @@
 """The command `ls`, which lists the clusters of this account, in whatever folder they are."""
 
+__lazy_modules__ = ["cluster._library.connection.session"]
+
 import sys
 from dataclasses import asdict, dataclass
 from pathlib import Path

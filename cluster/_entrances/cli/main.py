@@ -4,6 +4,8 @@ A command's module is imported only when it is called, to keep the start short. 
 failed, or is violated; 2 wrong arguments, or unknown; 130 interrupted.
 """
 
+__lazy_modules__ = ["cluster._world.wire"]
+
 import importlib
 import io
 import os
@@ -26,6 +28,7 @@ from cluster._entrances.cli.command_table import FIRST_HELP
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._entrances.cli.help import print_version, write_commands, write_examples
 from cluster._entrances.cli.terminal import filtering
+from cluster._library.lifecycle.long_lived import long_lived
 from cluster._world.proc.os_errors import explain
 from cluster._world.wire import WireError
 
@@ -38,7 +41,8 @@ class LazyGroup(click.Group):
         entry = COMMANDS.get(cmd_name)
         if entry is None:
             return None
-        module = importlib.import_module(f"cluster._entrances.cli.{entry[0]}")
+        with long_lived():
+            module = importlib.import_module(f"cluster._entrances.cli.{entry[0]}")
         command: click.Command = getattr(module, f"{cmd_name.replace('-', '_')}_command")
         return command
 
@@ -150,14 +154,14 @@ def _run(args: Sequence[str], folder: Path | None, raises_import_errors: bool) -
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # so that the last flush does not fail
         return 141
+    except MemoryError as error:
+        traceback.clear_frames(error.__traceback__)
+        return _print_error("out of memory; allow more (`ulimit -v`), or take a shorter run or a smaller file", broken)
     except (OSError, TimeoutError, WireError) as error:
         if known := explain(error):
             return _print_error(str(known), broken)
         what = f"{type(error).__name__}: {str(error) or 'no answer in time'}"
         return _print_error(f"{what}; see `{_status_command(args)}`", broken)
-    except MemoryError as error:
-        traceback.clear_frames(error.__traceback__)
-        return _print_error("out of memory; allow more (`ulimit -v`), or take a shorter run or a smaller file", broken)
     except Exception as error:
         if isinstance(error, UnicodeEncodeError) and (word := _first_undecodable(args)):
             return _print_error(f"the argument {os.fsencode(word)!r} is not UTF-8; write it in that encoding", 2)

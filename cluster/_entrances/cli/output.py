@@ -1,5 +1,7 @@
 """Objects as text, as kubectl prints them: tables, YAML, JSON, names."""
 
+__lazy_modules__ = ["cluster._kubernetes.api.kinds"]
+
 import functools
 import json
 import sys
