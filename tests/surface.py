@@ -6,6 +6,7 @@ import functools
 import importlib
 import inspect
 import sys
+from annotationlib import Format
 from collections import defaultdict
 from importlib.util import resolve_name
 from inspect import Parameter
@@ -19,6 +20,7 @@ FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 BY_KEYWORD = (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
 ABSENT = object()
+signature = functools.partial(inspect.signature, annotation_format=Format.FORWARDREF)
 
 
 @dataclasses.dataclass
@@ -125,6 +127,8 @@ def read_module(text, package):
             origin = resolve_name("." * node.level + (node.module or ""), package)
             imported.update({alias.asname or alias.name: (origin, alias.name) for alias in node.names})
             names.update({alias.name: None for alias in node.names if alias.asname == alias.name})
+        if isinstance(node, ast.Assign) and last_name(node.value) in ("TypeVar", "TypeVarTuple", "ParamSpec"):
+            continue  # a type variable belongs to its function or class
         for name in (target.id for target in targets(node) if isinstance(target, ast.Name)):
             names.update(dict.fromkeys(ast.literal_eval(node.value) if name == "__all__" else [name]))
     return names, imported
@@ -165,7 +169,7 @@ def instance_attributes(cls):
     """The attributes of today's instances that their class does not show."""
     found = set()
     for base in cls.__mro__:
-        found.update(inspect.get_annotations(base))
+        found.update(inspect.get_annotations(base, format=Format.STRING))
         module = sys.modules[base.__module__]
         if getattr(module, "__file__", None) and module.__file__.endswith(".py"):
             written = read_module(Path(module.__file__).read_text(), module.__package__)[0].get(base.__name__)
@@ -187,7 +191,7 @@ def call_faults(old, function, has_self):
     positional = [p for p in old.parameters if p[1] in POSITIONAL]
     for count in range(sum(p[2] for p in positional), len(positional) + 1):
         try:
-            inspect.signature(function).bind(*[None] * (has_self + count))
+            signature(function).bind(*[None] * (has_self + count))
         except TypeError:
             continue
         call = Function([(name, kind, True) for name, kind, _ in positional[:count]], old.is_async)
@@ -197,7 +201,7 @@ def call_faults(old, function, has_self):
 
 
 def form_faults(old, function, has_self, renamed):
-    today = list(inspect.signature(function).parameters.values())[has_self:]
+    today = list(signature(function).parameters.values())[has_self:]
     kinds = {p.kind for p in today}
     positional = [p.name for p in today if p.kind in POSITIONAL]
     by_keyword = [p.name for p in today if p.kind in BY_KEYWORD]
@@ -220,7 +224,7 @@ def form_faults(old, function, has_self, renamed):
     required = [p.name for p in today if p.default is p.empty and p.kind in (*POSITIONAL, *BY_KEYWORD)]
     faults += [f"{name} is now required" for name in required if name not in given]
     if old.is_async != (inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)):
-        if not old.is_async or not any(word in str(function.__annotations__.get("return")) for word in AWAITABLE):
+        if not old.is_async or not any(word in str(signature(function).return_annotation) for word in AWAITABLE):
             faults.append("is no longer async" if old.is_async else "is now async")
     return faults
 

@@ -17,11 +17,14 @@ Adapters are imported when they are first used. Other programs pay one look into
 imported, and one call more where arguments changed. Compiled classes are left as they are.
 """
 
+__lazy_modules__ = ["inspect"]
+
 import functools
 import importlib.util
 import inspect
 import sys
 import warnings
+from annotationlib import Format
 from collections.abc import Callable
 from importlib.abc import Loader
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
@@ -104,7 +107,9 @@ class _Adapter:
                     raise
                 adapter = self.load()
                 try:
-                    inspect.signature(getattr(adapter, "__func__", adapter)).bind(*args, **kwargs)
+                    inspect.signature(getattr(adapter, "__func__", adapter), annotation_format=Format.STRING).bind(
+                        *args, **kwargs
+                    )
                 except TypeError:
                     raise error from None
             adapter = self.use("this form of ")

@@ -10,8 +10,8 @@ import __future__
 import ast
 import inspect
 import linecache
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
 from enum import Enum
 from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
@@ -86,8 +86,7 @@ class Namespace:
         code = same[0] if len(same) == 1 else code
         copy = FunctionType(code, self._names, function.__name__, function.__defaults__, function.__closure__)
         copy.__kwdefaults__ = function.__kwdefaults__
-        with suppress(NameError):  # Python 3.14 evaluates them only now
-            copy.__annotations__ = inspect.get_annotations(function)
+        copy.__annotations__ = inspect.get_annotations(function, format=Format.FORWARDREF)
         vars(copy).update(vars(function))
         return copy
 

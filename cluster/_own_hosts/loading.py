@@ -6,6 +6,7 @@ import difflib
 import inspect
 import io
 import sys
+from annotationlib import Format
 from collections.abc import Callable, Coroutine, Mapping
 from functools import cached_property, lru_cache
 from pathlib import Path
@@ -78,10 +79,7 @@ class Program(UserModules):
         else:
             function = self.function_in_file(name, "async def {}(host):")
         self._place = place_at(function.__code__.co_filename, function.__code__.co_firstlineno)
-        try:
-            bound = _checked_arguments(function, arguments)
-        except NameError as error:  # Python 3.14 evaluates annotations only now
-            raise self.mistake(error) from None
+        bound = _checked_arguments(function, arguments)
         return lambda host: function(host, **bound)
 
     def function_in_file(self, name: str, form: str) -> Any:
@@ -150,7 +148,7 @@ def _checked_arguments(function: Any, given: Mapping[str, Any]) -> dict[str, Any
     place = place_at(code.co_filename, code.co_firstlineno)
     if not inspect.iscoroutinefunction(function):
         raise OwnCodeError(f"{name} cannot wait", place=place, remedy=f"write `async def {name}(host):`")
-    signature = inspect.signature(function)
+    signature = inspect.signature(function, annotation_format=Format.FORWARDREF)
     _check_names(name, signature, given, place)
     try:
         signature.bind(None, **given)

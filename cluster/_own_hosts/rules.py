@@ -8,6 +8,7 @@ import ast
 import asyncio
 import inspect
 import reprlib
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from pathlib import Path
@@ -56,11 +57,9 @@ class Rule:
         if inspect.iscoroutinefunction(function):
             raise OwnCodeError(f"{name} is asked between two steps, and cannot wait", place=self._place, remedy=remedy)
         try:
-            inspect.signature(function).bind({})
+            inspect.signature(function, annotation_format=Format.FORWARDREF).bind({})
         except TypeError as error:
             raise OwnCodeError(f"{name} cannot be called: {error}", place=self._place, remedy=remedy) from None
-        except NameError as error:  # Python 3.14 evaluates annotations only now
-            raise self._program.mistake(error) from None
         code = function.__code__
         if not _can_fail(self._program.texts(), code.co_filename, code.co_firstlineno):
             raise OwnCodeError(f"{name} can never fail", place=self._place, remedy=_ANSWERS)

@@ -5,6 +5,7 @@ import importlib
 import inspect
 import sys
 import traceback
+from annotationlib import Format, ForwardRef
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any
@@ -63,9 +64,11 @@ def load(config: Config) -> Component:
 
 def _asks_for_face(function: Any) -> bool:
     """Returns whether the function takes no `config`, or says that its first parameter is a `capstan.Host`."""
-    if not inspect.iscoroutinefunction(function) or not (parameters := inspect.signature(function).parameters):
+    if not inspect.iscoroutinefunction(function) or not (parameters := _signature(function).parameters):
         return False
     stated = next(iter(parameters.values())).annotation
+    if isinstance(stated, ForwardRef):
+        stated = stated.__forward_arg__
     if isinstance(stated, str) and stated != "capstan.Host":
         stated = function.__globals__.get(stated)
     is_face = stated == "capstan.Host" or getattr(stated, "__module__", "") == _FACE
@@ -79,9 +82,14 @@ def _with_face(config: Config, file: str, function: str) -> Component:
     return resolve(Spec(_OWN_HOST, {"file": file, "function": function, "around": config.around}))
 
 
+def _signature(function: Any) -> inspect.Signature:
+    """Returns the signature also if an annotation has a name that is imported only for type checkers."""
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
+
+
 def _is_component(function: Any) -> bool:
     try:
-        inspect.signature(function).bind("host", "config")
+        _signature(function).bind("host", "config")
     except TypeError, ValueError:
         return False
     return inspect.iscoroutinefunction(function)

@@ -15,7 +15,7 @@ from typing import Any
 _OURS = ("cluster.", "nodes.", "store.")
 _BUILDER_FIELDS = {"names", "src", "globals", "locals", "overwrite_errors", "unconditional_adds", "method_annotations"}
 _Builder: Any = getattr(dataclasses, "_FuncBuilder", None)
-_add_now = getattr(_Builder, "add_fns_to_class", None)
+_add_now: Any = getattr(_Builder, "add_fns_to_class", None)
 
 
 class _Deferred:

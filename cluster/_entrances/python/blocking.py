@@ -1,6 +1,7 @@
 """The blocking form of a cluster, for scripts, notebooks and tests. Each method runs that of `AsyncCluster`."""
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Coroutine, Mapping
 from pathlib import Path
 from typing import Any, Concatenate, Self
@@ -56,7 +57,7 @@ class Fault:
 
 def _describe(call: Any, method: Callable[..., Any]) -> None:
     """Gives `help` the text and the arguments of the method. With `functools.wraps`, tools would take it for async."""
-    signature = inspect.signature(method)
+    signature = inspect.signature(method, annotation_format=Format.STRING)
     returns = signature.return_annotation.removeprefix("Async")
     call.__name__, call.__qualname__, call.__doc__ = method.__name__, f"Cluster.{method.__name__}", method.__doc__
     call.__signature__ = signature.replace(return_annotation=returns)

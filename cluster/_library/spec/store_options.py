@@ -17,7 +17,7 @@ from cluster._kubernetes.topology import members, store_config
 from store.config import Config
 
 PLACE = "--store-option"
-_COUNTS = frozenset(field.name for field in dataclasses.fields(Config) if field.type == "int")
+_COUNTS = frozenset(field.name for field in dataclasses.fields(Config) if field.type is int)
 
 
 def options_of(words: Sequence[str]) -> dict[str, float | str]:

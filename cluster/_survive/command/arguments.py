@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, get_origin
 
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration, parse_duration
@@ -64,7 +64,7 @@ class Arguments:
     second_replicas: Sequence[str] = ()
 
     def check(self) -> None:
-        for name in (each.name for each in fields(self) if str(each.type).startswith("Sequence")):
+        for name in (each.name for each in fields(self) if get_origin(each.type) is Sequence):
             if isinstance(given := getattr(self, name), str):
                 raise UsageError(f"{name}={given!r} is not a list", place="survive", remedy=f"{name}=[{given!r}]")
         counts = ("--jobs", self.jobs, _MOST_JOBS), ("--zones", self.zones, MOST_ZONES)
