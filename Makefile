@@ -167,13 +167,13 @@ $(VENV)/.installed: $(VENV)/.test
 	@touch $@
 
 node:
-	@command -v node >/dev/null && command -v npm >/dev/null || { echo "error: the checks of the pages' scripts need \
+	@command -v npm >/dev/null || { echo "error: the checks of the pages' scripts need \
 	Node.js; install Node.js 26 or later with npm, or check only the Python with 'make lint types'" >&2; exit 1; }
 
 $(SCRIPT_TOOLS)/.installed: tests/javascript/package.json tests/javascript/package-lock.json | node $(VENV)/.test
 	@mkdir -p $(@D)
 	@cp $^ $(@D)
-	cd $(@D) && npm ci --include=dev --ignore-scripts --no-audit --no-fund
+	cd $(@D) && npm ci --engine-strict --include=dev --ignore-scripts --no-audit --no-fund
 	@touch $@
 
 # Pins the newest versions that pyproject.toml allows, for every supported system.

@@ -12,12 +12,22 @@ SETUP = """\
 #!/bin/bash
 set -eu
 cd "$(dirname "$0")"
-python=python3
-$python -c 'import sys; sys.exit(sys.version_info < (3, 11))' || python=python3.11
 apt-get update
-DEBIAN_FRONTEND=noninteractive apt-get install -y "$python" "$python-venv" $(cat packages.txt)
-$python -m venv /opt/capstan
-/opt/capstan/bin/pip install -r requirements.txt
+DEBIAN_FRONTEND=noninteractive apt-get install -y ca-certificates gcc libc6-dev python3-venv $(cat packages.txt)
+# Gradescope's Ubuntu has too old a Python, and too old a Rust to build orjson. Both come from conda-forge.
+tools=$(mktemp -d)
+python3 -m venv "$tools/venv"
+"$tools/venv/bin/pip" install 'py-rattler>=0.30.2'
+XDG_CACHE_HOME="$tools/cache" "$tools/venv/bin/python" - "$tools/rust" <<'END'
+import asyncio, sys, rattler
+async def install(folder, *packages):
+    records = await rattler.solve(["conda-forge"], packages, virtual_packages=rattler.VirtualPackage.detect())
+    await rattler.install(records, folder, show_progress=False)
+asyncio.run(install("/opt/capstan", "python=3.15", "python-gil", "pip"))
+asyncio.run(install(sys.argv[1], "rust"))
+END
+PATH="$tools/rust/bin:$PATH" /opt/capstan/bin/python -m pip install --root-user-action ignore -r requirements.txt
+rm -r "$tools"
 /opt/capstan/bin/python -m compileall -q product
 useradd --system --create-home solution
 chmod -R a+rX . /opt/capstan
