@@ -22,6 +22,8 @@ theme:
       accent: custom
       toggle: {icon: material/brightness-4, name: Follow the system's colours}
 extra_css: [theme/manual.css]
+hooks: [docs/theme/changelog_hook.py]
+exclude_docs: "*.py*"
 markdown_extensions:
   - toc: {permalink: true}
 validation:
@@ -37,6 +39,7 @@ nav:
       - Tutorial: start/tutorial.md
       - Concepts: start/concepts.md
       - Comparison: start/comparison.md
+      - Changelog: CHANGELOG.md
   - Guides:
       - Does my application survive?: guides/survive.md
       - What does a partition cost my application?: guides/partitions.md
@@ -130,6 +133,7 @@ nav:
           - reference/conformance.md
       - Clusters:
           - reference/operations.md
+          - reference/libraries.md
           - reference/simulated-cluster.md
           - reference/scale.md
           - reference/engines.md

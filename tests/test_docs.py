@@ -16,7 +16,7 @@ from cluster._library.spec.option_names import shown_names
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
-PAGES = sorted([ROOT / "README.md", *DOCS.rglob("*.md")])
+PAGES = sorted([ROOT / "CHANGELOG.md", ROOT / "README.md", *DOCS.rglob("*.md")])
 README = (ROOT / "README.md").read_text()
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 FILE = re.compile(r"`((?:cluster|nodes|store|tests|scenarios|docs|bench)/[\w./-]*\w)`")
@@ -60,12 +60,12 @@ def test_a_missing_page_or_heading_is_found(tmp_path):
 
 def test_the_indexes_link_to_every_page():
     linked = {index.parent / path for index in DOCS.rglob("README.md") for path, _ in LINK.findall(index.read_text())}
-    assert [file for file in PAGES if file not in linked] == [ROOT / "README.md", DOCS / "README.md"]
+    assert [file for file in PAGES if file not in linked] == [*PAGES[:2], DOCS / "README.md"]
 
 
 def test_the_manual_has_five_folders_and_its_first_two_fit_into_an_evening():
     """Two hours of reading, at 150 words a minute."""
-    assert {file.parent.name for file in PAGES[2:]} == {"start", "guides", "course", "reference", "contributing"}
+    assert {file.parent.name for file in PAGES[3:]} == {"start", "guides", "course", "reference", "contributing"}
     assert sum(len(file.read_text().split()) for file in PAGES if file.parent.name in ("start", "guides")) < 18_000
 
 

@@ -29,7 +29,19 @@ ALLOWED: dict[str, str] = {
     "# five sequences of faults on three masters": "the name of that section",
     # "path: text of the line that may stand": why
 }
-FOLDERS = ("cluster", "nodes", "store", "bench", "scenarios", "labs", "docs", "README.md", "launch.py", "Makefile")
+FOLDERS = (
+    "cluster",
+    "nodes",
+    "store",
+    "bench",
+    "scenarios",
+    "labs",
+    "docs",
+    "README.md",
+    "CHANGELOG.md",
+    "launch.py",
+    "Makefile",
+)
 TEXTS = (".py", ".md", ".yaml", ".toml", ".j2", ".js", ".css", "")
 
 
