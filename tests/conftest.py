@@ -12,7 +12,7 @@ from collections.abc import Generator
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, given, settings, strategies
 
 from cluster._base import compiled, state_search
 from cluster._entrances.cli.command_server import client as command_client
@@ -63,6 +63,13 @@ def pytest_configure(config: pytest.Config) -> None:
     # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_sessionstart() -> None:
+    """At its first test, Hypothesis asks the collector what holds its random generator, and warns if it finds nothing.
+    The collector does not see frozen objects, so that test has to come before any `gc.freeze`."""
+    given(strategies.none())(lambda nothing: None)()
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:

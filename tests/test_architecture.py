@@ -73,6 +73,7 @@ GROUND = (
     "cluster._base.http2",
     "cluster._base.errors",
     "cluster._base.libraries",
+    "cluster._base.prefixes",
     "cluster._base.listing",
     "cluster._base.user_sources",
     "cluster._base.user_modules",
@@ -200,6 +201,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.trees": ("cluster._base.durable",),
     "cluster._base.errors": (),
     "cluster._base.libraries": (),
+    "cluster._base.prefixes": (),
     "cluster._base.listing": (),
     "cluster._base.user_sources": (),
     "cluster._base.user_modules": (),
@@ -510,6 +512,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._survive.sources": (
         *up_to("application"),
         "cluster._base.listing",
+        "cluster._base.prefixes",
         "cluster._base.program",
         *READS_MANIFESTS,
     ),
@@ -677,6 +680,7 @@ REAL_BY_NATURE = (
     "cluster/_base/compiled/",
     "cluster/_base/durable.py",
     "cluster/_base/trees.py",
+    "cluster/_base/libraries.py",  # asks which libraries are installed
     "cluster/_base/program.py",  # asks PATH how the program is called
     "cluster/_experiments/execution/crash_states/",
     "cluster/_experiments/execution/function_server.py",

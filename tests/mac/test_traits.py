@@ -34,7 +34,9 @@ SIGNS = {
         import os, signal, subprocess
         child = subprocess.Popen(["sleep", "600"])
         child.send_signal(signal.SIGSTOP)
-        shows = hasattr(os, "waitid") and os.waitid(os.P_PID, child.pid, os.WEXITED).si_code == os.CLD_STOPPED
+        os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WNOWAIT)
+        found = os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOHANG)
+        shows = found is not None and found.si_code == os.CLD_STOPPED
         child.kill()
         child.wait()
     """,

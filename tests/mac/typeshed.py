@@ -1,4 +1,4 @@
-"""Reads in typeshed, which mypy ships, the names of the standard library that Linux has and macOS lacks."""
+"""Reads in typeshed, which mypy ships, the names of the standard library, such as those that macOS lacks."""
 
 import ast
 import sys
@@ -26,14 +26,18 @@ def _names(body: list[ast.stmt], system: SimpleNamespace) -> Iterator[str]:
                 yield from (alias.name for alias in aliases if alias.asname == alias.name)
 
 
-def lacking(module: str) -> list[str]:
-    """Returns the names that macOS lacks."""
+def names(module: str, platform: str, version: tuple) -> set[str]:
+    """Returns the names that the module has on that platform and Python."""
     stubs, body = Path(find_spec("mypy").origin).parent / "typeshed" / "stdlib", []
-    for name in filter(None, (module, PRIVATE.get(module))):
+    for name in filter(None, (module.replace(".", "/"), PRIVATE.get(module))):
         path = stubs / name / "__init__.pyi" if (stubs / name).is_dir() else stubs / f"{name}.pyi"
         body += ast.parse(path.read_text()).body
-    systems = (SimpleNamespace(platform=name, version_info=sys.version_info) for name in ("linux", "darwin"))
-    linux, mac = (set(_names(body, system)) for system in systems)
+    return set(_names(body, SimpleNamespace(platform=platform, version_info=version)))
+
+
+def lacking(module: str) -> list[str]:
+    """Returns the names that macOS lacks."""
+    linux, mac = (names(module, platform, sys.version_info) for platform in ("linux", "darwin"))
     return sorted(name for name in linux - mac if not name.startswith("_"))
 
 

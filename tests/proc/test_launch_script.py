@@ -4,19 +4,23 @@ No test here reaches a registry: a stand-in for pip lends the libraries of this 
 real first start.
 """
 
+import json
 import os
+import re
 import shutil
 import signal
 import subprocess
 import sys
 import sysconfig
+import tomllib
 import venv
 from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
 
-from cluster._base.libraries import ROOT, clone_project
+import launch
+from cluster._base.libraries import OLDEST_PYTHON, ROOT, clone_project, unmet
 from cluster._entrances.cli.startup import installer, interpreter
 from tests.proc.harness import PATIENCE, until
 
@@ -35,9 +39,11 @@ if not (folder / "elsewhere").exists():
     (packages / "lent.pth").write_text(str(lender))
     for record in lender.glob("*.dist-info"):
         (packages / record.name).mkdir(exist_ok=True)
-sys.exit((folder / "offline").exists())
+if sys.argv[-1] == "." and (folder / "output").exists():
+    print((folder / "output").read_text())
+sys.exit((folder / "offline").exists() or (folder / "failing").exists())
 """
-ONE_INSTALLATION = ["wheel", ".", "raftos==0.2.6"]
+ONE_INSTALLATION = [".", "raftos==0.2.6"]
 
 
 def packages_of(folder):
@@ -127,16 +133,90 @@ def test_an_installed_package_installs_nothing(tmp_path, monkeypatch):
 
 
 def test_an_old_python_is_refused_unless_a_newer_one_has_made_the_environment(machine):
-    machine.pretend("sys.version_info = (3, 9, 6); sys.version = '3.9.6 (main)'")
-    assert "is Python 3.9.6; use a newer one, as in `python3.13 launch.py tour`" in machine.refusal()
+    machine.pretend("sys.version_info = (3, 14, 8); sys.version = '3.14.8 (main)'")
+    assert re.search(r"is Python 3.14.8; .*`uv python install 3.15`.*`python3.15 launch.py tour`", machine.refusal())
     assert not machine.venv.exists()
     machine.with_pip()
     assert machine.refusal("python3 launch.py version --no").endswith("`python3 launch.py version --help`")
 
 
+@pytest.mark.parametrize("line", ["python3 launch.py tour", "python3 launch.py down", "python3 -m tests.install test"])
+@pytest.mark.parametrize("is_upgraded", [False, True], ids=["with its Python", "whose Python was upgraded"])
+def test_an_environment_of_an_older_python_is_named_and_left_as_it_is(is_upgraded, line, machine):
+    machine.with_pip()
+    settings = machine.venv / "pyvenv.cfg"
+    settings.write_text(re.sub(r"(?m)^version = .*", "version = 3.11.2", settings.read_text()))
+    if not is_upgraded:
+        (packages_of(machine.venv) / "pretence.pth").write_text("import sys; sys.version_info = (3, 11, 2)\n")
+    before = sorted(machine.venv.rglob("*"))
+    refusal = machine.refusal(line)
+    assert (str(machine.venv) in refusal, "remove" in refusal, "3.15" in refusal) == (True, True, True)
+    assert [path for path in sorted(machine.venv.rglob("*")) if "__pycache__" not in path.parts] == before
+
+
+def test_the_program_of_an_older_environment_refuses_before_it_imports_anything(machine, tmp_path):
+    machine.pretend("sys.version_info = (3, 11, 2); sys.modules['cluster'] = None")
+    (tmp_path / "capstan").write_text(f"import sys; sys.path.append({str(ROOT)!r}); import launch; launch.main()")
+    assert "needs Python 3.15" in machine.refusal(f"python3 {tmp_path}/capstan version")
+
+
+@pytest.mark.fast
+def test_all_files_require_the_same_python_and_the_same_node():
+    settings = tomllib.loads((ROOT / "pyproject.toml").read_text())
+    stated = {
+        "launch.py": "{}.{}".format(*launch._OLDEST_PYTHON),
+        "requires-python": settings["project"]["requires-python"].removeprefix(">="),
+        "mypy": settings["tool"]["mypy"]["python_version"],
+        ".python-version": (ROOT / ".python-version").read_text().strip(),
+    }
+    python = "{}.{}".format(*OLDEST_PYTHON)
+    assert stated == dict.fromkeys(stated, python)
+    node = json.loads((ROOT / "tests/javascript/package.json").read_text())["engines"]["node"].removeprefix(">=")
+    pages = ["README.md", "docs/start/install.md", "docs/guides/ci.md", "docs/course/lecture.md"]
+    programs = [".ci/run", ".devcontainer/Dockerfile", "Makefile", "cluster/_course/labs/autograder.py"]
+    text = "".join((ROOT / name).read_text() for name in (*pages, *programs, "cluster/_entrances/browser/site.py"))
+    assert set(re.findall(r"(?i)python[ :=>]*(3\.\d+)\b(?!\.\d)", text)) == {python}
+    assert set(re.findall(r"(?:Node\.js |node:)(\d+)", text)) == {node}
+
+
+FETCHED = "Collecting {0}\n  Downloading {1}-1.1.20261208.tar.gz (11 kB)\n"
+FAILURES = {
+    "wheel": "  ERROR: Failed building wheel for {0}\nFailed to build {0}\nerror: failed-wheel-build-for-install\n",
+    "metadata": "× Encountered error while generating package metadata.\n╰─> {0}\n\nnote: This is an issue\n",
+    "requirements": "ERROR: Failed to build '{0}' when getting requirements to build wheel\n",
+}
+"""pip 26 ends with these lines, depending on the step of the build that fails."""
+
+
+def test_a_library_without_a_wheel_is_named_once(machine):
+    machine.with_pip()
+    cached = "  Using cached orjson-3.13.0.tar.gz (3 MB)\n  Using cached h2-4.4.1-py3-none-any.whl\n"
+    (machine.venv / "output").write_text(2 * FETCHED.format("google-re2", "google_re2") + cached)
+    assert [line.split()[0] for line in machine.works()] == ["Installing", "google-re2", "orjson"]
+
+
+@pytest.mark.parametrize(
+    ("step", "library", "tool"),
+    [("wheel", "google-re2", "libre2-dev"), ("metadata", "orjson", "Rust"), ("requirements", "uvloop", "C compiler")],
+)
+def test_a_build_that_fails_names_the_library_and_its_tools(step, library, tool, machine):
+    machine.with_pip("failing")
+    fetched = FETCHED.format(library, library.replace("-", "_")) + FETCHED.format("other", "other")
+    (machine.venv / "output").write_text(fetched + FAILURES[step].format(library))
+    status, _, (*_, error) = ended(machine.start())
+    assert (status, f" {library} " in error, tool in error, "PyPI" in error) == (2, True, True, False), error
+
+
+def test_a_registry_that_fails_after_a_source_was_fetched_is_not_taken_for_a_failed_build(machine):
+    machine.with_pip("failing")
+    lost = "ERROR: Failed to build 'orjson' when installing build dependencies for orjson\n"
+    (machine.venv / "output").write_text(FETCHED.format("orjson", "orjson") + lost)
+    assert "PyPI" in ended(machine.start())[2][-1]
+
+
 def test_a_python_without_venv_leaves_nothing_behind(machine):
     machine.pretend("sys.modules['ensurepip'] = None")
-    assert "`sudo apt install python3-venv`" in machine.refusal()
+    assert f"`sudo apt install python3.{sys.version_info.minor}-venv`" in machine.refusal()
     assert not machine.venv.exists()
 
 
@@ -227,7 +307,7 @@ def test_a_command_that_needs_the_new_library_installs_it_after_all(library, mac
 
 def test_a_pip_that_installs_elsewhere_starts_no_endless_loop(machine):
     machine.with_pip("elsewhere")
-    assert "lacks pyzmq>=26 although pip has installed it" in machine.refusal()
+    assert "lacks pyzmq>=27.3.0 although pip has installed it" in machine.refusal()
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
@@ -263,19 +343,21 @@ def test_the_second_of_two_first_starts_waits_for_the_first(machine):
 
 
 @pytest.mark.fast
-@pytest.mark.parametrize("version", ["0.1", "3.9.1", "3.12", "26.0.0", "100"])
+@pytest.mark.parametrize("version", ["0.1", "3.9.1", "3.13.0", "48.0.1", "100"])
+@pytest.mark.parametrize("processor", ["x86_64", "arm64"])
 @pytest.mark.parametrize("platform", ["linux", "darwin", "win32"])
-def test_the_requirements_are_read_as_pip_reads_them(platform, version, tmp_path, monkeypatch):
+def test_the_requirements_are_read_as_pip_reads_them(platform, processor, version, tmp_path, monkeypatch):
     lines, expected = clone_project()["dependencies"], []
     for requirement in map(Requirement, lines):
         (tmp_path / f"{requirement.name.replace('-', '_')}-{version}.dist-info").mkdir(exist_ok=True)
-        if str(requirement.specifier).startswith("<"):
-            continue  # such a bound is for installers, and a user may have compiled a later release
-        applies = not requirement.marker or requirement.marker.evaluate({"sys_platform": platform})
-        if applies and version not in requirement.specifier:
-            expected.append(f"{requirement.name}{requirement.specifier}")
+        # An upper bound is for installers, and a user may have compiled a later release.
+        (least,) = (bound for bound in requirement.specifier if bound.operator != "<")
+        system = {"sys_platform": platform, "platform_machine": processor}
+        if (not requirement.marker or requirement.marker.evaluate(system)) and version not in least:
+            expected.append(f"{requirement.name}{least}")
     with monkeypatch.context() as patch:
         patch.setattr(sys, "path", [str(tmp_path)])
         patch.setattr(sys, "platform", platform)
-        found = interpreter.unmet(lines)
+        patch.setattr(os, "uname", lambda: os.uname_result(("", "", "", "", processor)))
+        found = unmet(lines)
     assert found == expected

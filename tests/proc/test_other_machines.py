@@ -74,7 +74,7 @@ def run_workflow(manifest, tmp_path, base=""):
 
 def assert_outage_is_shown(done, status, verdict, tmp_path):
     assert [each.returncode for each in done] == [0, 0, 0, status, 0], [each.stderr for each in done]
-    assert (tmp_path / "calls").read_text().splitlines() == ["pipx install git+URL@COMMIT"]
+    assert (tmp_path / "calls").read_text().splitlines() == ["pipx install --python python3.15 git+URL@COMMIT"]
     summary = (tmp_path / "page.md").read_text()
     assert summary.startswith(f"## Capstan: {verdict}")
     assert "Deployment nginx has one replica" in summary
@@ -142,11 +142,11 @@ def test_the_dev_container_installs_the_clone_and_allows_containers(tmp_path):
 
 @pytest.mark.parametrize("target", ["tour", "test"])
 def test_make_refuses_an_old_python_before_it_installs(target, tmp_path):
-    (tmp_path / "sitecustomize.py").write_text("import sys; sys.version_info = (3, 9, 6); sys.version = '3.9.6 (main)'")
+    (tmp_path / "sitecustomize.py").write_text("import sys; sys.version_info = (3, 14); sys.version = '3.14.8 (main)'")
     old = f'PYTHONPATH={tmp_path} exec {shlex.quote(sys.executable)} "$@"'
     done = shell(f"make {target} VENV={tmp_path}/.venv", ROOT, stand_ins(tmp_path, python3=old))
     assert (done.returncode, done.stdout) == (2, "")
-    assert f"needs Python 3.11 or later, and {sys.executable} is Python 3.9.6" in done.stderr
+    assert f"needs Python 3.15 or later, and {sys.executable} is Python 3.14.8" in done.stderr
     assert not (tmp_path / ".venv").exists()
 
 

@@ -11,19 +11,19 @@ from cluster._base.libraries import ROOT, install_command
 
 
 def test_the_libraries_of_an_extra_go_into_the_running_python():
-    assert shlex.split(install_command(["dask"])) == [sys.executable, "-m", "pip", "install", "distributed>=2024"]
+    assert shlex.split(install_command(["dask"])) == [sys.executable, "-m", "pip", "install", "distributed>=2027.1.0"]
 
 
 def test_an_environment_without_pip_gets_its_extras_from_uv(monkeypatch):
     monkeypatch.setattr(sys, "path", [entry for entry in sys.path if "-packages" not in entry])
-    expected = ["uv", "pip", "install", "--python", sys.executable, "distributed>=2024"]
+    expected = ["uv", "pip", "install", "--python", sys.executable, "distributed>=2027.1.0"]
     assert shlex.split(install_command(["dask"])) == expected
 
 
 def test_pipx_injects_them(tmp_path, monkeypatch):
     (tmp_path / "pipx_metadata.json").touch()
     monkeypatch.setattr(sys, "prefix", str(tmp_path))
-    assert install_command(["redis"]) == f"pipx inject {tmp_path.name} 'redis>=5.0'"
+    assert install_command(["redis"]) == f"pipx inject {tmp_path.name} 'redis>=8.2.1'"
 
 
 @pytest.mark.parametrize("extra", libraries.clone_project()["optional-dependencies"])

@@ -15,7 +15,7 @@ LOGGED = {
     "log = logging.getLogger('raft'); log.addHandler(logging.StreamHandler()); log.error('a')": ["a"],
     "from logging import info; logging.disable(); info('a')": [],
     "import logging.handlers as h; h.MemoryHandler; logging.handlers; logging.info('a')": ["INFO:root:a"],
-    "logging.info('%s %s', 1)": ["node.py:5: cannot log '%s %s': not enough arguments for format string"],
+    "logging.info('%s %s', 1)": ["node.py:5: cannot log '%s %s': not enough arguments for format string (got 1)"],
 }
 
 

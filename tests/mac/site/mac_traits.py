@@ -18,7 +18,7 @@ BINARY = b"\x00\x05\x16\x07\x00\x02\x00\x00\xff\xfe"
 TRAITS = {}
 """For each trait, the functions that give it to modules, by the module's name."""
 _SLEPT = "CAPSTAN_MAC_SLEPT"
-_waitid = getattr(os, "waitid", None)
+_waitid = os.waitid
 
 
 def trait(name, module):

@@ -22,12 +22,10 @@ def installer(tmp_path, monkeypatch):
     return write
 
 
-def test_the_build_tools_stay_in_a_temporary_folder(installer, capsys):
-    script = installer('echo "$PYTHONPATH $*" >> "$0.done"')
+def test_raftos_is_installed_once_and_without_its_pins(installer, capsys):
+    script = installer('echo "$*" >> "$0.done"')
     assert main(["install", "raftos"]) == 0
-    tools, package = (line.split() for line in script.with_suffix(".done").read_text().splitlines())
-    assert package[0] == tools[tools.index("--target") + 1]
-    assert package[-2:] == ["--no-deps", "raftos==0.2.6"]
+    assert script.with_suffix(".done").read_text().split() == ["--quiet", "--no-deps", "raftos==0.2.6"]
     assert main(["install", "raftos"]) == 0
     assert capsys.readouterr().out == f"raftos is installed in {sys.prefix}.\nraftos is installed already.\n"
 

@@ -87,7 +87,7 @@ def test_the_missing_library_of_a_client_is_named_with_the_missing_image(monkeyp
     first, pull, install = capsys.readouterr().err.splitlines()
     assert "and the extra etcd-client" in first
     assert shlex.split(pull)[-2:] == ["pull", *required_images(files.load("real/etcd-leader-cut-off"))]
-    assert shlex.split(install) == [sys.executable, "-m", "pip", "install", "etcd3gw>=2.7"]
+    assert shlex.split(install) == [sys.executable, "-m", "pip", "install", "etcd3gw>=2.8.0"]
 
 
 def test_an_image_on_a_built_in_base_is_not_real():

@@ -94,7 +94,7 @@ def test_the_simulator_refuses_it():
 def test_a_missing_library_names_its_extra(monkeypatch):
     monkeypatch.setattr(own_client, "find_spec", lambda library: None)
     own = scenario("{type: register, client: {use: etcd}}")
-    with pytest.raises(UsageError, match=r"pip install 'etcd3gw>=2\.7'"):
+    with pytest.raises(UsageError, match=r"pip install 'etcd3gw>=2\.8\.0'"):
         find_workload(own.workloads[0], own, "proc")
 
 
