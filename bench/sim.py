@@ -6,6 +6,7 @@ take minutes to an hour, and run only if they are named; `standing` and `day` ar
 also measure the checkout in $CAPSTAN_PEER, if that is set."""
 
 import asyncio
+import multiprocessing
 import os
 import time
 from collections.abc import Callable
@@ -27,6 +28,7 @@ from cluster._experiments.campaign.worker import settle
 from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
 from cluster._experiments.execution.register import Plan, run_register
 from cluster._kubernetes.topology import workers
+from cluster._world.proc.platform import can_fork_safely
 from cluster._world.sim import SimWorld
 
 _PARTS = ("default", "hunt", "cluster", "runs", "compiled", "large", "replays", "memory")
@@ -107,7 +109,8 @@ def warm(seed: int) -> None:
 
 def measure_runs(play: Callable[[int], RunSize], first: int, cores: int) -> tuple[float, list[RunSize]]:
     """(runs a second on so many cores, what happened in them)."""
-    with ProcessPoolExecutor(cores, initializer=warm, initargs=(first,)) as pool:
+    context = multiprocessing.get_context("fork" if can_fork_safely() else "spawn")  # a fork keeps the compiled cores
+    with ProcessPoolExecutor(cores, context, initializer=warm, initargs=(first,)) as pool:
         list(pool.map(play, range(first, first + min(8 * cores, RUNS)), chunksize=4))  # every worker is there
         began = time.perf_counter()
         found = list(pool.map(play, range(first, first + RUNS), chunksize=4))

@@ -58,7 +58,7 @@ def _as_long_as_measured(real):
 
 
 def in_the_simulator(applications, faults, real):
-    with ProcessPoolExecutor() as processes:
+    with ProcessPoolExecutor(mp_context=multiprocessing.get_context("fork")) as processes:
         batches = _batches(applications, _SIMULATED_TOGETHER)
         return list(chain.from_iterable(processes.map(simulated, batches, repeat(faults), repeat(real))))
 

@@ -9,6 +9,7 @@ key at the very end, must be linearizable: then nothing that was acknowledged is
 import argparse
 import asyncio
 import json
+import multiprocessing
 import sys
 import time
 from collections import Counter
@@ -270,7 +271,7 @@ class Run:
         summary = self.summary
         began = time.monotonic()
         histories = list(self.histories.values())
-        with ProcessPoolExecutor(2) as pool:
+        with ProcessPoolExecutor(2, multiprocessing.get_context("fork")) as pool:
             chunks = [histories[at : at + 200] for at in range(0, len(histories), 200)]
             for problems, undecided in pool.map(check, chunks):
                 summary.problems.extend(problems)

@@ -6,6 +6,7 @@ Prints every violation with its seed; exit status 1 if there is any. `launch.py 
 """
 
 import argparse
+import multiprocessing
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
@@ -37,7 +38,7 @@ def main() -> int:
     low, _, high = options.seeds.rpartition(":")
     runs, violations = 0, 0
     work = list(_chunks(options.scenarios or list(SCENARIOS), range(int(low or 0), int(high))))
-    with ProcessPoolExecutor(options.jobs) as pool:
+    with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
         for count, alarms in pool.map(_run_seeds, *zip(*work, strict=True)):
             runs += count
             violations += len(alarms)

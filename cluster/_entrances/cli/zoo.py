@@ -6,6 +6,7 @@ The bugs are in the tests (tests/zoo) and are loaded by name, so that the instal
 import difflib
 import importlib
 import importlib.util
+import multiprocessing
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ProcessPoolExecutor, as_completed
@@ -19,6 +20,7 @@ from cluster._base.libraries import install_command
 from cluster._base.lifeline import end_with_pool_owner
 from cluster._base.program import program
 from cluster._entrances.cli import output as out
+from cluster._world.proc.platform import can_fork_safely
 
 COMPONENTS = ("store", "apiserver", "controllers", "scheduler", "kubelet", "proxy", "federation")
 COLUMNS = ("BUG", "COMPONENT", "CHECK", "FOUND", "SEEDS", "REPLAY")
@@ -257,7 +259,8 @@ def _in_parallel(
         for thing, given in pairs:
             yield thing, work(*given)
         return
-    with ProcessPoolExecutor(jobs, initializer=end_with_pool_owner) as pool:
+    context = multiprocessing.get_context("fork" if can_fork_safely() else "spawn")
+    with ProcessPoolExecutor(jobs, context, initializer=end_with_pool_owner) as pool:
         futures: dict[Future[Any], Any] = {pool.submit(work, *given): thing for thing, given in pairs}
         for future in as_completed(futures):
             yield futures[future], future.result()

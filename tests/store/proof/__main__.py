@@ -8,6 +8,7 @@ table. Exit status 1 for a violation, or for a bug that was not found.
 """
 
 import argparse
+import multiprocessing
 import sys
 from collections import Counter
 from collections.abc import Iterator
@@ -59,7 +60,7 @@ def run_some(seeds: range) -> Report:
 
 def run_all(seeds: range, jobs: int) -> Report:
     total = Report()
-    with ProcessPoolExecutor(jobs) as pool:
+    with ProcessPoolExecutor(jobs, multiprocessing.get_context("fork")) as pool:
         for report in pool.map(run_some, _chunks(seeds)):
             for seed, message in report.violations:
                 print(f"seed {seed}: {message}", flush=True)
@@ -107,7 +108,7 @@ def main() -> int:
     seeds = seeds_of(parser, options.seeds)
     if options.bugs is not None:
         names = options.bugs or list(ALL)
-        with ProcessPoolExecutor(options.jobs) as pool:
+        with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
             results = []
             for name, found_bug in zip(names, pool.map(find_bug, names, [seeds] * len(names)), strict=True):
                 print(f"{name}: {found_bug or 'NOT FOUND'}", flush=True)

@@ -1,6 +1,7 @@
 """Judges the answers of `why` about drawn sequences by replays, and prints the totals."""
 
 import argparse
+import multiprocessing
 import traceback
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
@@ -25,7 +26,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=1)
     given = parser.parse_args()
     seeds, counts = range(given.first, given.first + given.count), Counter()
-    with ProcessPoolExecutor(given.jobs) as pool:
+    with ProcessPoolExecutor(given.jobs, multiprocessing.get_context("fork")) as pool:
         for seed, judged in zip(seeds, pool.map(judged_or_error, seeds), strict=True):
             counts += judged.counts
             if shown := [f"  {verdict}: {text}" for verdict, text in judged.findings if verdict in given.show]:
