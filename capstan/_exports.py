@@ -45,9 +45,10 @@ def load(name: str) -> object:
     check_names()
     if PLACES[name] in sys.modules:
         return getattr(importlib.import_module(PLACES[name]), name)
+    from cluster._base.compiled.dataclass_methods import deferring
     from cluster._library.lifecycle.long_lived import long_lived
 
-    with long_lived():
+    with long_lived(), deferring():
         return getattr(importlib.import_module(PLACES[name]), name)
 
 

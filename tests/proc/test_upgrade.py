@@ -20,7 +20,7 @@ from tests.subnets import SUBNET
 pytestmark = pytest.mark.proc
 
 ROOT = Path(__file__).resolve().parents[2]
-FIRST, WITH_FEDERATIONS = "7bdfb46", "6f8253fc"
+FIRST, WITH_FEDERATIONS, LAST_FOR_OLD_PYTHONS = "7bdfb46", "6f8253fc", "0a70b155"
 OBJECTS = """
 apiVersion: v1
 kind: ConfigMap
@@ -139,9 +139,9 @@ def beside_today(commit, folder):
     return Release(folder / "earlier", folder / "work"), Release(ROOT, folder / "work")
 
 
-@pytest.fixture(scope="module")
-def releases(tmp_path_factory):
-    return beside_today(FIRST, tmp_path_factory.mktemp("upgrade"))
+@pytest.fixture(scope="module", params=[FIRST, LAST_FOR_OLD_PYTHONS])
+def releases(request, tmp_path_factory):
+    return beside_today(request.param, tmp_path_factory.mktemp("upgrade"))
 
 
 @pytest.fixture(scope="module")

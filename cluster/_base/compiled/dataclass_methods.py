@@ -4,11 +4,14 @@
 about one in ten of them. The standard library still writes and compiles each method, only later, and the dataclasses of
 other packages are left alone. Lazy imports do not help here, because a run needs most of its modules for something.
 
-This replaces a private method in `dataclasses`, so only Capstan's own processes do it, and never a user's program.
+This replaces a private method in `dataclasses`, so only Capstan's own processes keep it so. In a user's program it
+lasts only while Capstan is imported, or starts a simulated cluster.
 """
 
 import dataclasses
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import cached_property
 from typing import Any
 
@@ -66,3 +69,15 @@ def defer() -> None:
     """Takes effect for the classes that are defined afterwards. A Python that builds them otherwise is left alone."""
     if _add_now and vars(_Builder({})).keys() == _BUILDER_FIELDS:
         _Builder.add_fns_to_class = _add_later
+
+
+@contextmanager
+def deferring() -> Iterator[None]:
+    """Takes effect for the classes that are defined in the block, and then leaves `dataclasses` as it was."""
+    before = getattr(_Builder, "add_fns_to_class", None)
+    defer()
+    try:
+        yield
+    finally:
+        if before is _add_now and _add_now:
+            _Builder.add_fns_to_class = before

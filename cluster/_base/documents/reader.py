@@ -63,6 +63,7 @@ def _decoded(data: bytes, place: str) -> str:
         except UsageError, yaml.YAMLError:
             raise refusal from None
     if lost is not None:
+        assert lost.start_mark is not None
         line = text.count("\n", 0, text.find("\ufffd", lost.start_mark.index)) + 1
         raise encoding.not_unicode("a character is not UTF-8", f"{place}:{line}")
     return text

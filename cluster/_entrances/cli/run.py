@@ -4,6 +4,13 @@ Real processes are the run's own, or those of a running cluster (--cluster). How
 nothing of it is left there.
 """
 
+# These are needed only when the run is over.
+__lazy_modules__ = [
+    "cluster._experiments.report.brief",
+    "cluster._experiments.report.explanation",
+    "cluster._experiments.report.summary",
+]
+
 import asyncio
 import os
 import signal

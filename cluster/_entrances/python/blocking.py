@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Concatenate, Self
 
 from cluster._base.config import ClusterSpec
+from cluster._base.compiled.dataclass_methods import deferring
 from cluster._base.errors import UsageError
 from cluster._entrances.python.handle import AsyncCluster, AsyncFault
 from cluster._experiments.execution.nemesis.action import ActionResult
@@ -120,7 +121,7 @@ class Cluster:
         async def start() -> AsyncCluster:
             return AsyncCluster(await RunningCluster.simulated(loop.world, spec_for(options), phases))
 
-        with long_lived():
+        with long_lived(), deferring():
             loop = VirtualLoop(seed)
             return cls._started(loop, start())
 

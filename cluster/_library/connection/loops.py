@@ -117,7 +117,8 @@ class VirtualLoop:
             raise self._thread.error
         call = _Call(work)
         try:
-            return _wait(self._thread.submit(self.world.run, call.run()), call, self._call_soon)
+            future: concurrent.futures.Future[T] = self._thread.submit(self.world.run, call.run())
+            return _wait(future, call, self._call_soon)
         finally:
             self._output.show()
             if self.is_abandoned:

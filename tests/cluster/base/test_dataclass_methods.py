@@ -66,6 +66,17 @@ def test_a_method_of_the_class_itself_stays_or_is_refused_as_usual():
         dataclasses.dataclass(class_with("__lt__"), order=True)
 
 
+@pytest.mark.parametrize("was_deferring", [False, True])
+def test_a_block_leaves_the_standard_library_as_it_was(was_deferring):
+    if not was_deferring:
+        dataclasses._FuncBuilder.add_fns_to_class = dataclass_methods._add_now
+    before = dict(vars(dataclasses._FuncBuilder))
+    with dataclass_methods.deferring():
+        point = point_class(errors.__name__)
+    assert dict(vars(dataclasses._FuncBuilder)) == before
+    assert (inspect.isfunction(vars(point)["__eq__"]), point(1) == point(1, 0)) == (False, True)
+
+
 def test_the_dataclasses_of_other_packages_are_left_alone():
     assert inspect.isfunction(vars(point_class(__name__))["__eq__"])
 
