@@ -23,7 +23,7 @@ import asyncio, sys, rattler
 async def install(folder, *packages):
     records = await rattler.solve(["conda-forge"], packages, virtual_packages=rattler.VirtualPackage.detect())
     await rattler.install(records, folder, show_progress=False)
-asyncio.run(install("/opt/capstan", "python=3.15", "python-gil", "pip"))
+asyncio.run(install("/opt/capstan", "python 3.15.* *_cp315", "pip"))
 asyncio.run(install(sys.argv[1], "rust"))
 END
 PATH="$tools/rust/bin:$PATH" /opt/capstan/bin/python -m pip install --root-user-action ignore -r requirements.txt

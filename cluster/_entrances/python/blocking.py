@@ -6,8 +6,8 @@ from collections.abc import Callable, Coroutine, Mapping
 from pathlib import Path
 from typing import Any, Concatenate, Self
 
-from cluster._base.config import ClusterSpec
 from cluster._base.compiled.dataclass_methods import deferring
+from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.python.handle import AsyncCluster, AsyncFault
 from cluster._experiments.execution.nemesis.action import ActionResult
