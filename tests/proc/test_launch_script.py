@@ -160,6 +160,12 @@ def test_the_program_of_an_older_environment_refuses_before_it_imports_anything(
     assert "needs Python 3.15" in machine.refusal(f"python3 {tmp_path}/capstan version")
 
 
+def test_the_build_backend_refuses_an_older_python_in_one_sentence(machine):
+    machine.pretend("sys.version_info = (3, 13, 0)")
+    status, _, (sentence,) = ended(machine.start("python3 -m cluster._base.compiled.backend"))
+    assert (status, "Python 3.15" in sentence) == (1, True)
+
+
 @pytest.mark.fast
 def test_all_files_require_the_same_python_and_the_same_node():
     settings = tomllib.loads((ROOT / "pyproject.toml").read_text())
@@ -173,7 +179,13 @@ def test_all_files_require_the_same_python_and_the_same_node():
     assert stated == dict.fromkeys(stated, python)
     node = json.loads((ROOT / "tests/javascript/package.json").read_text())["engines"]["node"].removeprefix(">=")
     pages = ["README.md", "docs/start/install.md", "docs/guides/ci.md", "docs/course/lecture.md"]
-    programs = [".ci/run", ".devcontainer/Dockerfile", "Makefile", "cluster/_course/labs/autograder.py"]
+    programs = [
+        ".ci/run",
+        "cluster/__init__.py",
+        ".devcontainer/Dockerfile",
+        "Makefile",
+        "cluster/_course/labs/autograder.py",
+    ]
     text = "".join((ROOT / name).read_text() for name in (*pages, *programs, "cluster/_entrances/browser/site.py"))
     assert set(re.findall(r"(?i)python[ :=>]*(3\.\d+)\b(?!\.\d)", text)) == {python}
     assert set(re.findall(r"(?:Node\.js |node:)(\d+)", text)) == {node}
