@@ -21,7 +21,7 @@ from packaging.requirements import Requirement
 
 import launch
 from cluster._base.libraries import OLDEST_PYTHON, ROOT, clone_project, unmet
-from cluster._entrances.cli.startup import installer, interpreter
+from cluster._entrances.cli.startup import installer, interpreter, source_builds
 from tests.proc.harness import PATIENCE, until
 
 pytestmark = pytest.mark.proc
@@ -209,7 +209,7 @@ def test_a_library_without_a_wheel_is_named_once(machine):
 
 @pytest.mark.parametrize(
     ("step", "library", "tool"),
-    [("wheel", "google-re2", "libre2-dev"), ("metadata", "orjson", "Rust"), ("requirements", "uvloop", "C compiler")],
+    [("wheel", "google-re2", "libre2-dev"), ("metadata", "orjson", "Rust"), ("requirements", "uvloop", "headers")],
 )
 def test_a_build_that_fails_names_the_library_and_its_tools(step, library, tool, machine):
     machine.with_pip("failing")
@@ -217,6 +217,13 @@ def test_a_build_that_fails_names_the_library_and_its_tools(step, library, tool,
     (machine.venv / "output").write_text(fetched + FAILURES[step].format(library))
     status, _, (*_, error) = ended(machine.start())
     assert (status, f" {library} " in error, tool in error, "PyPI" in error) == (2, True, True, False), error
+
+
+@pytest.mark.parametrize("programs", [(), ("cc",), ("cc", "c++")])
+def test_a_compiler_is_asked_for_only_if_it_is_missing(programs, monkeypatch):
+    monkeypatch.setattr(source_builds, "_IS_MAC", False)
+    monkeypatch.setattr(shutil, "which", lambda name: name in programs)
+    assert ("build-essential" in source_builds.build_needs("orjson")) == (len(programs) < 2)
 
 
 def test_a_registry_that_fails_after_a_source_was_fetched_is_not_taken_for_a_failed_build(machine):

@@ -54,7 +54,7 @@ def failures_command(
         raise UsageError(f"no folder {page.parent}: {error.strerror}", place="--out", remedy="another path") from None
     if not os.access(page.parent, os.W_OK) or (page.exists() and not page.is_file()):
         raise UsageError(f"{page} cannot be written", place="--out", remedy="another path")
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1  # not on macOS
+    cores = os.process_cpu_count() or 1
     rows = _compute(settings, chosen, min(jobs or cores, len(chosen)))
     replace_file(page, render_page(settings, rows).encode(), sync=False)
     if output == "json":

@@ -122,7 +122,7 @@ class PoolExecutor:
         means = self._means
         if means.dask:
             return self._on_dask(example)
-        cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+        cores = os.process_cpu_count() or 1
         # A simulated run uses one core. A cluster of processes mostly waits, but its requests fail if it is starved.
         most = means.jobs or min(_MOST_AT_ONCE, cores + cores // 2 if means.is_real else cores)
         if can_fork_safely() and not means.is_real:

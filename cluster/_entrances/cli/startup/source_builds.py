@@ -1,6 +1,7 @@
 """Reads in pip's output which libraries it builds for want of a wheel, and knows what such a build needs."""
 
 import re
+import shutil
 import sys
 
 _SOURCE_ARCHIVE = re.compile(r"^ *(?:Downloading|Using cached|Processing) (?:.*/)?([\w.-]+?)-\d[\w.]*\.tar\.gz\b", re.M)
@@ -12,15 +13,15 @@ _FAILED_BUILD = re.compile(
 )
 """pip also fails "when installing build dependencies". That is left out, because its cause is the registry."""
 
-_VERSION = f"{sys.version_info[0]}.{sys.version_info[1]}"
-_COMPILER = "`xcode-select --install`" if sys.platform == "darwin" else "Debian: build-essential"
-_RE2 = "`brew install re2 pybind11`" if sys.platform == "darwin" else "Debian: libre2-dev and pybind11-dev"
+_IS_MAC = sys.platform == "darwin"
+_RE2 = "`brew install re2 pybind11`" if _IS_MAC else "Debian: libre2-dev and pybind11-dev"
 _NEEDS = {
-    "orjson": f"Rust 1.95 or later (from rustup.rs) and a C compiler ({_COMPILER})",
-    "google-re2": f"a C++ compiler ({_COMPILER}), and RE2 with pybind11 ({_RE2})",
-    "cryptography": f"Rust (from rustup.rs), a C compiler ({_COMPILER}) and OpenSSL's headers",
+    "orjson": "Rust 1.95 or later (from rustup.rs)",
+    "google-re2": f"RE2 and pybind11 ({_RE2})",
+    "cryptography": "Rust (from rustup.rs) and OpenSSL's headers",
 }
-_USUAL_NEEDS = f"a C compiler ({_COMPILER}) and Python's headers (Debian: python{_VERSION}-dev)"
+"""What each build needs beside a compiler for C and C++."""
+_HEADERS = f"Python's headers (Debian: python{sys.version_info[0]}.{sys.version_info[1]}-dev)"
 
 
 def built_libraries(output: str) -> list[str]:
@@ -38,8 +39,13 @@ def failed_library(output: str) -> str | None:
 
 
 def build_needs(library: str) -> str:
-    """Returns the tools that the library is built with, and where to get them."""
-    return _NEEDS.get(library, _USUAL_NEEDS)
+    """Returns what the user has to install for the library's build, and where to get it."""
+    needs = _NEEDS.get(library, _HEADERS)
+    if _IS_MAC:  # it has a program `cc` also without Xcode's tools
+        return f"Xcode's tools (`xcode-select --install`), and {needs}"
+    if shutil.which("cc") and shutil.which("c++"):
+        return needs
+    return f"a compiler for C and C++ (Debian: build-essential), and {needs}"
 
 
 def _dashed(name: str) -> str:
