@@ -92,6 +92,7 @@ def adapt_os(module):
     for name in ("stat", "lstat", "readlink"):  # these raise no audit event
         setattr(module, name, checked(getattr(module, name)))
     module.__all__[:] = [name for name in module.__all__ if hasattr(module, name)]
+    module.process_cpu_count = module.cpu_count  # as `os` defines it where there is no sched_getaffinity
 
 
 def adapt_socket(module):
