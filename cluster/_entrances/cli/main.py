@@ -41,8 +41,9 @@ class LazyGroup(click.Group):
         entry = COMMANDS.get(cmd_name)
         if entry is None:
             return None
-        with long_lived():
-            module = importlib.import_module(f"cluster._entrances.cli.{entry[0]}")
+        name = f"cluster._entrances.cli.{entry[0]}"
+        with nullcontext() if name in sys.modules else long_lived():  # that walks through all frozen objects
+            module = importlib.import_module(name)
         command: click.Command = getattr(module, f"{cmd_name.replace('-', '_')}_command")
         return command
 

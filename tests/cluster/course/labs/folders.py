@@ -5,12 +5,7 @@ import re
 import zipfile
 from pathlib import Path
 
-import pytest
-
 from cluster._course.labs.definition import edited, shipped_lab
-
-FORKS_BESIDE_PYTESTS_THREADS = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
-"""The threads are those of pytest-xdist and faulthandler. The commands have none (tests/proc/test_forks.py)."""
 
 
 def solve(folder, number, student, wrong=""):

@@ -15,7 +15,7 @@ import pytest
 
 from cluster._course.labs.definition import shipped_folders, shipped_lab
 from cluster._course.labs.results import CLASSROOM_VARIABLES
-from tests.cluster.course.labs.folders import FORKS_BESIDE_PYTESTS_THREADS, change, solve
+from tests.cluster.course.labs.folders import change, solve
 
 pytestmark = pytest.mark.slow
 
@@ -62,7 +62,6 @@ def test_the_page_of_a_run_has_its_faults_and_operations(lab):
 
 
 @pytest.mark.usefixtures("short")
-@FORKS_BESIDE_PYTESTS_THREADS
 def test_a_class_is_graded_whatever_some_hand_in(lab):
     for folder, student in (("a", "=ada"), ("c", "cy"), ("d", "di"), ("e", "cy")):
         lab(f"start short {folder} --student {student}")

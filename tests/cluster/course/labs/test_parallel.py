@@ -13,10 +13,9 @@ from cluster._course.labs.process import parallel
 from cluster._course.labs.process.client import OutOfCpuError, SolutionProcess
 from cluster._course.labs.shells.once import ClientShell
 from cluster._course.labs.simulation import Simulation
-from tests.cluster.course.labs.folders import FORKS_BESIDE_PYTESTS_THREADS
 from tests.cluster.course.labs.test_sweep import solution
 
-pytestmark = [pytest.mark.slow, FORKS_BESIDE_PYTESTS_THREADS]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
