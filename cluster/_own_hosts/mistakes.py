@@ -83,11 +83,18 @@ def _calls(error: BaseException, sources: Sources) -> list[_Call]:
     return calls
 
 
+def _is_from_quitting_a_debugger(error: BaseException) -> bool:
+    """The debugger of `breakpoint()` calls `sys.exit`, and others raise an exception of `bdb`."""
+    if isinstance(error, SystemExit):
+        return any(frame.f_globals.get("__name__") == "pdb" for frame, _ in traceback.walk_tb(error.__traceback__))
+    return type(error).__module__ == "bdb"
+
+
 def _words(error: BaseException) -> tuple[str, str]:
     """Returns what has happened, and the remedy if one is known."""
     if isinstance(error, UsageError):
         return error.args[0], error.remedy
-    if type(error).__module__ == "bdb":
+    if _is_from_quitting_a_debugger(error):
         return "the debugger was quit, or it has no terminal", "it has one in a single `run --world sim`"
     name, text = type(error).__name__, " ".join(str(error).split())[:_LONGEST]
     return f"{name}: {text}" if text else name, ""

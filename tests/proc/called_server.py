@@ -5,6 +5,7 @@ import json
 import os
 import socketserver
 import ssl
+import tempfile
 import threading
 
 API = "/apis/toys.example.com/v1"
@@ -48,10 +49,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 if __name__ == "__main__":
-    pem = os.memfd_create("pem")
-    os.write(pem, os.environ["PEM"].encode())
+    pem = tempfile.NamedTemporaryFile(buffering=0)
+    pem.write(os.environ["PEM"].encode())
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(f"/proc/self/fd/{pem}")
+    tls.load_cert_chain(pem.name)
     tls.load_verify_locations(cadata=os.environ["FRONT_PROXY_CA"])
     tls.verify_mode = ssl.CERT_OPTIONAL
     socketserver.TCPServer.allow_reuse_address = True

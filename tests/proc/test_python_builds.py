@@ -34,7 +34,7 @@ def without_optional_names(code, *words):
 def test_the_source_uses_no_optional_name():
     used = [
         f"{path.relative_to(ROOT)}: {found[0]}"
-        for package in ("capstan", "cluster", "nodes", "store")
+        for package in ("capstan", "cluster", "nodes", "store", "bench", "labs", "scenarios")
         for path in (ROOT / package).rglob("*.py")
         for found in re.finditer(rf"\b({OPTIONAL})\b", path.read_text())
     ]

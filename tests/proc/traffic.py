@@ -24,7 +24,7 @@ from tests.proc.harness import Shell
 NEVER = 0.2
 """Seconds to wait where no answer may come."""
 _WEBHOOK = """
-import http.server, json, os, ssl
+import http.server, json, os, ssl, tempfile
 class Hook(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -33,10 +33,10 @@ class Hook(http.server.BaseHTTPRequestHandler):
         self.send_response(200)
         self.end_headers()
         self.wfile.write(json.dumps(review).encode())
-pem = os.memfd_create("pem")
-os.write(pem, os.environ["PEM"].encode())
+pem = tempfile.NamedTemporaryFile(buffering=0)
+pem.write(os.environ["PEM"].encode())
 tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-tls.load_cert_chain(f"/proc/self/fd/{pem}")
+tls.load_cert_chain(pem.name)
 http.server.HTTPServer.server_bind = http.server.socketserver.TCPServer.server_bind  # it would look up its own name
 server = http.server.HTTPServer(("", 80), Hook)
 server.socket = tls.wrap_socket(server.socket, server_side=True)

@@ -11,6 +11,7 @@ import queue
 import re
 import ssl
 import sys
+import tempfile
 import threading  # noqa: TID251
 from contextlib import suppress
 
@@ -34,9 +35,9 @@ def credentials():
     with open(os.environ["KUBECONFIG"]) as file:
         config = dict(re.findall(r"([\w-]+): (\S+)", file.read()))
     tls = ssl.create_default_context(cadata=base64.b64decode(config["certificate-authority-data"]).decode())
-    pair = os.memfd_create("pair")
-    os.write(pair, base64.b64decode(config["client-certificate-data"]) + base64.b64decode(config["client-key-data"]))
-    tls.load_cert_chain(f"/proc/self/fd/{pair}")
+    with tempfile.NamedTemporaryFile(buffering=0) as pair:
+        pair.write(base64.b64decode(config["client-certificate-data"]) + base64.b64decode(config["client-key-data"]))
+        tls.load_cert_chain(pair.name)
     return config["server"].removeprefix("https://"), tls, {}
 
 

@@ -169,7 +169,7 @@ def misbehave(code, options="", on="echo"):
         ("reply(message, type='echo_ok')", 'echo_ok needs "echo"'),
         ("reply(message, type='echo_ok', echo=1 << 80)", "64 bits"),
         ("reply(message, type='error')", "no echo succeeded; the first, at n0: error null"),
-        ("import missing", "stderr    ModuleNotFoundError: No module named 'missing'\nunknown: n0 ended with status 1"),
+        ("raise ImportError('missing')", "stderr    ImportError: missing\nunknown: n0 ended with status 1"),
         ("while True: print('x' * 65536, end='')", "a line of over 8 MB"),
         ("while True: send(me)", "over 500 lines"),
         ("while True: os.write(2, b'x' * 65536)", "2 MB to stderr"),

@@ -18,6 +18,7 @@ from tests.proc.volumes.disks import Disk, save, sync
 
 pytestmark = pytest.mark.proc
 DATA = Random(0).randbytes(10_000).replace(b"\0", b".")
+RWF_DSYNC, RWF_SYNC = 2, 4
 
 
 @pytest.fixture
@@ -43,6 +44,16 @@ def by_aio(fd, operation, length):
         raise OSError(-result, "io_getevents")
 
 
+def write_with(flags, fd, data):
+    """Calls pwritev2, which not every build of Python has."""
+    buffer = ctypes.create_string_buffer(data)
+    vector = struct.pack("PN", ctypes.addressof(buffer), len(data))
+    written = ctypes.CDLL(None, use_errno=True).pwritev2(fd, vector, 1, ctypes.c_long(0), flags)
+    if written < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return written
+
+
 def by_mapping(fd):
     with mmap.mmap(fd, 0) as pages:
         pages[0] = 1
@@ -58,7 +69,7 @@ WAYS = {
     ("sync", "fdatasync"): os.fdatasync,
     ("sync", "msync"): by_mapping,
     ("sync", "aio"): lambda fd: by_aio(fd, 3, 0),
-    ("sync", "O_DSYNC"): lambda fd: os.pwritev(fd, [b"x"], 0, os.RWF_DSYNC),
+    ("sync", "O_DSYNC"): lambda fd: write_with(RWF_DSYNC, fd, b"x"),
     ("read", "read"): lambda fd: os.read(fd, 1),
     ("read", "aio"): lambda fd: by_aio(fd, 0, 512),
 }
@@ -76,13 +87,13 @@ def test_an_error_meets_every_way_of_making_a_call_until_it_is_healed(disk, call
     assert disk.hits[f"had a {call} fail"] >= 1
 
 
-@pytest.mark.parametrize(("opened", "written"), [(os.O_DSYNC, 0), (0, os.RWF_DSYNC), (0, os.RWF_SYNC)])
+@pytest.mark.parametrize(("opened", "written"), [(os.O_DSYNC, 0), (0, RWF_DSYNC), (0, RWF_SYNC)])
 def test_a_synchronous_write_to_a_file_that_is_only_written_is_a_sync(disk, opened, written):
     fd = os.open(disk.mount / "f", os.O_WRONLY | opened)
-    assert os.pwritev(fd, [b"kept"], 0, written) == 4
+    assert write_with(written, fd, b"kept") == 4
     disk.strike(calls=("sync",), error=errno.EIO)
     with pytest.raises(OSError, match="Input/output"):
-        os.pwritev(fd, [b"lost"], 0, written)
+        write_with(written, fd, b"lost")
     os.close(fd)
     disk.cut()
     assert (disk.mount / "f").read_bytes() == b"kept" + DATA[4:]
