@@ -26,7 +26,7 @@ import sys
 # An installer imports this package for the build backend before it reads `requires-python`, and an older Python would
 # fail at the syntax of the next imports. 3.14 gets past this line for Pyodide, and the installer refuses it.
 if sys.version_info < (3, 14):
-    sys.exit("error: Capstan needs Python 3.15 or later; get it from python.org, or by `uv python install 3.15`")
+    raise RuntimeError("Capstan needs Python 3.15 or later; get it from python.org, or by `uv python install 3.15`")
 
 from cluster._base import compiled, windows
 from cluster._base.compiled import dataclass_methods

@@ -160,9 +160,9 @@ def test_the_program_of_an_older_environment_refuses_before_it_imports_anything(
     assert "needs Python 3.15" in machine.refusal(f"python3 {tmp_path}/capstan version")
 
 
-def test_the_build_backend_refuses_an_older_python_in_one_sentence(machine):
+def test_the_build_backend_names_the_python_that_it_needs(machine):
     machine.pretend("sys.version_info = (3, 13, 0)")
-    status, _, (sentence,) = ended(machine.start("python3 -m cluster._base.compiled.backend"))
+    status, _, (*_, sentence) = ended(machine.start("python3 -m cluster._base.compiled.backend"))
     assert (status, "Python 3.15" in sentence) == (1, True)
 
 
