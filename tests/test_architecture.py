@@ -681,6 +681,7 @@ REAL_BY_NATURE = (
     "cluster/_base/durable.py",
     "cluster/_base/trees.py",
     "cluster/_base/libraries.py",  # asks which libraries are installed
+    "cluster/_experiments/execution/source.py",  # reads the installed source
     "cluster/_base/program.py",  # asks PATH how the program is called
     "cluster/_experiments/execution/crash_states/",
     "cluster/_experiments/execution/function_server.py",

@@ -1,5 +1,13 @@
 """The command `lab grade` grades the hand-ins of a class under hidden seeds."""
 
+__lazy_modules__ = [
+    "cluster._course.labs.handins.roster",
+    "cluster._course.labs.handins.students",
+    "cluster._course.labs.handins.upload",
+    "cluster._course.maelstrom.grading",
+    "cluster._entrances.cli.lab_judges",
+]
+
 import re
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext

@@ -1,5 +1,12 @@
 """`lab run`: a program in any language as the nodes of one of Maelstrom's workloads, under faults, judged."""
 
+__lazy_modules__ = [
+    "cluster._course.maelstrom.judge",
+    "cluster._course.maelstrom.process",
+    "cluster._course.maelstrom.runner",
+    "cluster._entrances.cli.check",
+]
+
 import math
 import secrets
 import shlex

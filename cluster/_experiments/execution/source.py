@@ -1,6 +1,7 @@
 """Tells versions of Capstan apart. A seed gives the same run only with the same source."""
 
 import hashlib
+import os
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
@@ -23,19 +24,20 @@ def source() -> str:
     root = Path(__file__).parents[3]
     digest = hashlib.blake2b(digest_size=8)
     for package in ("cluster", "nodes", "store"):
-        for name, path in _modules(root / package, package):
+        for name, path in _modules(str(root / package), package):
             digest.update(name.encode())
-            digest.update(path.read_bytes().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
+            with open(path, "rb", buffering=0) as file:
+                digest.update(file.read().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
     return digest.hexdigest()
 
 
-def _modules(folder: Path, prefix: str) -> Iterator[tuple[str, Path]]:
-    """Yields each file with its relative name, in order. `rglob` and `relative_to` cost as much as the digest."""
-    for path in sorted(folder.iterdir(), key=lambda path: path.name):
-        name = f"{prefix}/{path.name}"
-        if path.name == "__pycache__" or name in _ONLY_IN_A_WHEEL or is_macos_metadata(path.name):
+def _modules(folder: str, prefix: str) -> Iterator[tuple[str, str]]:
+    """Yields each file's relative name and its path, in order. Objects of `pathlib` cost as much as the digest."""
+    for entry in sorted(os.scandir(folder), key=lambda entry: entry.name):
+        name = f"{prefix}/{entry.name}"
+        if entry.name == "__pycache__" or name in _ONLY_IN_A_WHEEL or is_macos_metadata(entry.name):
             continue
         if name.endswith(".py"):
-            yield name, path
-        elif path.is_dir() and not path.is_symlink():
-            yield from _modules(path, name)
+            yield name, entry.path
+        elif entry.is_dir(follow_symlinks=False):
+            yield from _modules(entry.path, name)

@@ -1,5 +1,7 @@
 """Decides what kind of mistake a failed command line has, and words the error that names the way on."""
 
+__lazy_modules__ = ["cluster._entrances.cli.mistakes.wrong_files"]
+
 import inspect
 import os
 import re
