@@ -29,11 +29,12 @@ if sys.version_info < (3, 14):
     raise RuntimeError("Capstan needs Python 3.15 or later; get it from python.org, or by `uv python install 3.15`")
 
 from cluster._base import compiled, windows
-from cluster._base.compiled import dataclass_methods
 from cluster._legacy.finder import install
 
 install(__name__)
-if dataclass_methods.is_own_program():
+if compiled.is_own_program():
+    from cluster._base.compiled import dataclass_methods
+
     dataclass_methods.defer()
 compiled.select(compiled.PLAIN)
 windows.refuse_submodules()

@@ -17,7 +17,7 @@ Adapters are imported when they are first used. Other programs pay one look into
 imported, and one call more where arguments changed. Compiled classes are left as they are.
 """
 
-__lazy_modules__ = ["inspect"]
+__lazy_modules__ = ["annotationlib", "inspect"]
 
 import functools
 import importlib.util

@@ -72,6 +72,13 @@ def select(default: str) -> None:
             warnings.filterwarnings("ignore", r"the \(type, exc, tb\) signature of throw", DeprecationWarning)
 
 
+def is_own_program() -> bool:
+    """Returns whether Python is importing a module of a wing to run it, as for `python -m cluster._world.proc`."""
+    if sys.argv[:1] != ["-m"]:  # Python puts the module's file there once it has found it
+        return False
+    return sys.orig_argv[-len(sys.argv)].startswith(("cluster._", "nodes._"))
+
+
 def unmet_wish(program: str = "capstan") -> str:
     """Returns what is wrong with CAPSTAN_CORES, or "". The remedy begins with `program`."""
     wish = os.environ.get(VARIABLE) or PLAIN

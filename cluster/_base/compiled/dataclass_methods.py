@@ -58,13 +58,6 @@ def _add_later(builder: Any, cls: type) -> None:
             setattr(cls, name, _Deferred(builder, cls, name))
 
 
-def is_own_program() -> bool:
-    """Returns whether Python is importing a module of a wing to run it, as for `python -m cluster._world.proc`."""
-    if sys.argv[:1] != ["-m"]:  # Python puts the module's file there once it has found it
-        return False
-    return sys.orig_argv[-len(sys.argv)].startswith(("cluster._", "nodes._"))
-
-
 def defer() -> None:
     """Takes effect for the classes that are defined afterwards. A Python that builds them otherwise is left alone."""
     if _add_now and vars(_Builder({})).keys() == _BUILDER_FIELDS:

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from cluster._base import errors
+from cluster._base import compiled, errors
 from cluster._base.compiled import dataclass_methods
 
 
@@ -94,4 +94,4 @@ def test_the_dataclasses_of_other_packages_are_left_alone():
 def test_only_a_module_of_a_wing_is_a_program_of_capstan(typed, argv, is_ours, monkeypatch):
     monkeypatch.setattr(sys, "orig_argv", typed.split())
     monkeypatch.setattr(sys, "argv", argv.split())
-    assert dataclass_methods.is_own_program() == is_ours
+    assert compiled.is_own_program() == is_ours
