@@ -11,7 +11,7 @@ import shutil
 import subprocess  # noqa: TID251  # for the second account
 import sys
 import tempfile
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from fnmatch import fnmatch
 from functools import cache
 from pathlib import Path
@@ -53,11 +53,12 @@ def ordinary_account(request, tmp_path_factory):
         pytest.skip("needs Linux, or another account than root")
     kept = tmp_path_factory.mktemp(Path(file).stem)
     home = Path(tempfile.mkdtemp(prefix="pytest-account-", dir="/tmp"))  # only root can enter pytest's folders
+    covers = ExitStack()
     try:
         try:
             os.chown(home, OWNER, OWNER)
             home.chmod(0o711)
-            _open_the_way()
+            _open_the_way(covers)
         except OSError as error:
             pytest.skip(f"root cannot prepare an ordinary account here: {error}")
         with pytest.MonkeyPatch.context() as patch, _as_owner():
@@ -67,6 +68,7 @@ def ordinary_account(request, tmp_path_factory):
             _set_environment(patch, home)
             yield
     finally:
+        covers.close()
         shutil.move(home, kept, copy_function=_copy_plain_file)  # pytest keeps the files of its last runs
 
 
@@ -116,11 +118,19 @@ def _after_change_of_user():
 
 
 @cache
-def _open_the_way():
+def _enter_own_mounts():
+    from cluster._world.proc.sandbox import kernel
+
+    kernel.unshare(kernel.NEW_MOUNTS)
+    kernel.make_mounts_private()
+
+
+def _open_the_way(covers):
     """Lets other accounts reach the checkout, Python and kubectl, which may lie below a folder such as /root.
 
     No mode on the machine changes. In a mount namespace of this process, each closed folder on the way is covered by an
-    open one, which shows only the entries that are needed."""
+    open one, which shows only the entries that are needed. Closing `covers` takes them off, since later tests need
+    root's other files, such as its Rust."""
     named = (ROOT, sys.prefix, sys.base_prefix, sys.executable, *filter(None, [shutil.which("kubectl")]))
     needed = {path for each in named for path in (Path(each).absolute(), Path(each).resolve())}
     way = {folder for path in needed for folder in (path, *path.parents)}
@@ -129,12 +139,13 @@ def _open_the_way():
         return
     from cluster._world.proc.sandbox import kernel
 
-    kernel.unshare(kernel.NEW_MOUNTS)
-    kernel.make_mounts_private()
+    _enter_own_mounts()
+    covers.callback(os.chdir, Path.cwd())  # it may be a folder below a cover
     for folder in closed:
         entries = [each for each in folder.iterdir() if each in way or not needed.isdisjoint(each.parents)]
         trees = [(kernel.clone_tree(str(each)), each, each.is_dir()) for each in entries if each.exists()]
         kernel.mount("tmpfs", str(folder), "mode=755")
+        covers.callback(kernel.unmount, str(folder))
         for tree, path, is_folder in trees:
             path.mkdir() if is_folder else path.touch()
             kernel.attach(tree, str(path))
