@@ -16,6 +16,7 @@ printable, spreadsheet          keep users' text from acting on a terminal, and 
 secret_notes                    collects the secret values that a command learns, for its terminal
 protobuf                        writes the wire format of Protocol Buffers
 durable, trees                  write files, and sync whole trees, so that they survive a loss of power
+overwriting                     the rule for every place that a command writes to
 listing                         lists folders without the files that macOS leaves in them
 expendable_thread, lifeline     a thread that can be left behind when it blocks; ends a worker with its command
 user_sources                    remembers which versions of the user's files a process has run

@@ -24,6 +24,8 @@ RUNS, CAP, FAILURES, BENCH_STORE = "runs", "cap", "failures.html", "bench-store"
 """The entries of `.capstan` besides the images and the folders of clusters."""
 SIMULATED = ".simulated"
 """This entry has the runs that `survive` need not make again. No cluster can have such a name."""
+REMOVABLE = ".removable"
+"""This file marks a folder in `runs` that Capstan has named itself."""
 PRIVATE = 0o700
 _GITIGNORE = ".gitignore"
 _KNOWN = (IMAGES, RUNS, CAP, FAILURES, BENCH_STORE, SIMULATED, _GITIGNORE)

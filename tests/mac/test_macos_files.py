@@ -2,9 +2,9 @@
 
 import pytest
 
+from cluster._base.overwriting import require_whole_folder
 from cluster._containers.images.leftovers import leftovers
 from cluster._containers.images.registry import Registry
-from cluster._experiments.campaign.driver import check_new_folder
 from cluster._experiments.scenario.parse_context import manifests_in
 from cluster._kubernetes.pki.certificate_store import CertificateStore
 from cluster._library.objects import manifests
@@ -44,4 +44,4 @@ def test_a_reader_ignores_them(reader, tmp_path):
 
 def test_a_folder_that_has_only_them_is_empty(tmp_path):
     leave_finders_files(tmp_path)
-    check_new_folder(str(tmp_path))
+    require_whole_folder(tmp_path)

@@ -69,7 +69,7 @@ def enter(tab, line):
 
 def test_a_folder_with_other_files_is_refused(tmp_path):
     (tmp_path / "index.html").write_text("mine")
-    assert "has other files" in Shell(tmp_path).run("ui", "--static", ".", status=2)
+    assert "is not empty" in Shell(tmp_path).run("ui", "--static", ".", status=2)
 
 
 def test_no_file_has_a_type_that_a_common_web_server_lacks(site_folder):

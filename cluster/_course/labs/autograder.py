@@ -1,6 +1,7 @@
 """The zip from which Gradescope builds its grader: this very product, a lab or a challenge, and the teacher's key."""
 
 import shlex
+import zipfile
 from collections.abc import Mapping, Sequence
 from importlib import metadata
 from pathlib import Path
@@ -54,6 +55,17 @@ def autograder_zip(lab: Lab, key: bytes, rubric: str = "") -> bytes:
         labs.update(files_below(folder, f"product/cluster/labs/course/{folder.relative_to(COURSE)}"))
     chosen = ["--rubric", rubric] if rubric else []
     return grader_zip(["--lab", f"source/lab/{lab.name}", *chosen], key, labs)
+
+
+def is_autograder(file: Path) -> bool:
+    """Returns whether a file is a zip that `grader_zip` has made. Other autograders have a `setup.sh` too."""
+    if not file.is_file():
+        return False
+    try:
+        with zipfile.ZipFile(file) as archive:
+            return {"run_autograder", "product/capstan"} <= set(archive.namelist())
+    except OSError, zipfile.BadZipFile:
+        return False
 
 
 def grader_zip(options: Sequence[str], key: bytes, labs: Mapping[str, bytes], packages: Sequence[str] = ()) -> bytes:

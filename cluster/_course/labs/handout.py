@@ -13,6 +13,7 @@ from string import Template
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD
+from cluster._base.overwriting import require_new
 from cluster._course.labs.definition import COURSE, OTHER_RULES, Lab
 from cluster._course.labs.grading import QUESTION_POINTS, own_seed
 from cluster._course.labs.ours import first_text
@@ -119,11 +120,6 @@ def write_folder(files: Mapping[str, str], folder: Path) -> None:
         for name, text in files.items():
             (draft / name).parent.mkdir(exist_ok=True)
             (draft / name).write_text(text, encoding="utf-8")
-
-
-def require_new(folder: Path) -> None:
-    if os.path.lexists(folder):
-        raise UsageError("exists already, and is left as it is", place=str(folder), remedy="name a new folder")
 
 
 @contextmanager

@@ -11,10 +11,12 @@ import tarfile
 import tempfile
 import zipfile
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries, matching
+from cluster._base.overwriting import always, begins_with, never, require_room, require_whole_folder
 from cluster._entrances.browser.lesson_packing import pack_all
 from cluster._entrances.browser.lessons import PACKED, Packed
 from cluster._entrances.ui.asset_files import asset_files
@@ -50,6 +52,7 @@ _DISTRIBUTIONS = (
 _LEFT_OUT = ("cluster/_course/", "cluster/_base/compiled/lib/", "cluster/labs/", "cluster/_legacy/adapters/")
 _POLICY = "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'none'"
 _MARK = "site.json"
+_is_own_mark = begins_with(r'\{"release": "[^"]*", "bytesUntilStart": ')
 
 
 def write_site(folder: Path, own_lessons: Sequence[str] = ()) -> int:
@@ -63,6 +66,8 @@ def write_site(folder: Path, own_lessons: Sequence[str] = ()) -> int:
     notice("Packing Python and Capstan for the browser, which takes about a minute.")
     with tempfile.TemporaryDirectory(prefix="capstan-site-") as name:
         files = _site_files(Path(name), lessons)
+    outputs = {name: always if name in earlier else never for name in files}
+    require_room(folder, outputs | {_MARK: _is_own_mark}, "--static")
     for name in earlier:
         (folder / name).unlink(missing_ok=True)
     for name, data in files.items():
@@ -73,15 +78,12 @@ def write_site(folder: Path, own_lessons: Sequence[str] = ()) -> int:
 
 def _earlier_files(folder: Path) -> list[str]:
     """Returns those of the site that is in the folder. Others, such as `.git` or `CNAME`, stay."""
-    if not folder.exists() or not [path for path in folder.iterdir() if not path.name.startswith(".")]:
-        return []
-    try:
-        listed = json.loads((folder / _MARK).read_bytes())["files"]
-        return [name for name in listed if (folder / name).resolve().is_relative_to(folder.resolve())]
-    except OSError, ValueError, KeyError, TypeError:
-        raise UsageError(
-            "this folder has other files", place=str(folder), remedy="name a new or an empty one"
-        ) from None
+    if _is_own_mark(folder / _MARK):
+        with suppress(OSError, ValueError, KeyError, TypeError):
+            listed = json.loads((folder / _MARK).read_bytes())["files"]
+            return [name for name in listed if (folder / name).resolve().is_relative_to(folder.resolve())]
+    require_whole_folder(folder, lambda path: path.name.startswith("."), "--static")
+    return []
 
 
 def _site_files(work: Path, lessons: Sequence[Packed]) -> dict[str, bytes]:

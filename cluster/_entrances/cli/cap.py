@@ -17,6 +17,7 @@ import click
 from cluster._base.config import ClusterSpec, Etcd
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import begins_with, require_room
 from cluster._base.program import program
 from cluster._base.state_folder import CAP, make_output_folder
 from cluster._entrances.cli import cap_files
@@ -58,6 +59,10 @@ OURS = ("raft", "eventual", "raftos")
 """Engines whose members can be started for a comparison."""
 SECONDS = 10.0
 """Duration of the partition: long enough for most elections of raftos (docs/course/cap.md)."""
+_PAGE, _DATA, _HISTORY = "cap.html", "cap.json", "history-{}.jsonl"
+_is_page = begins_with(r"<!doctype html>.*<title>CAP: .*--fresh: ")
+_is_data = begins_with(r'\[\s*\{\s*"engine": ')
+_is_history = begins_with(r'(\{"format": \d+\}\n)?(\Z|\{"client": "(majority|minority)-)')
 
 
 def installed() -> tuple[str, ...]:
@@ -106,6 +111,8 @@ def compare(wanted: Comparison, where: Path, quiet: bool) -> int:
     """Run the experiment on each engine, write the page and histories, print the tables. Returns the exit status."""
     for name in wanted.engines:
         engine(name)  # UsageError before the first run if one is not installed
+    histories = {_HISTORY.format(name): _is_history for name in wanted.engines}
+    require_room(where, {_PAGE: _is_page, _DATA: _is_data, **histories})
     reports = []
     for name in wanted.engines:
         if not quiet:
@@ -144,10 +151,10 @@ def _write(wanted: Comparison, reports: Sequence[CapReport], where: Path) -> lis
     replay = f"{program()} cap --engines {','.join(wanted.engines)} --world {wanted.world} --seed {wanted.seed}"
     replay += f" --seconds {wanted.seconds:g} --pause {wanted.pause:g} --distance {1000 * wanted.distance:g}"
     text = render_page(CapPage(tuple(reports), wanted.world, wanted.seed, wanted.seconds, wanted.distance, replay))
-    files = {where / "cap.html": text}
-    files[where / "cap.json"] = out.to_json([report.data() for report in reports])
+    files = {where / _PAGE: text}
+    files[where / _DATA] = out.to_json([report.data() for report in reports])
     for report in reports:
-        files[where / f"history-{report.engine}.jsonl"] = to_text(report.history)
+        files[where / _HISTORY.format(report.engine)] = to_text(report.history)
     for path, content in files.items():
         replace_file(path, content.encode())
     return list(files)

@@ -3,7 +3,7 @@
 import gc
 import io
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import refuse_input
 from cluster._base.printable import printable
 from cluster._base.program import command_line
 from cluster._entrances.cli import output as out
@@ -241,8 +242,19 @@ def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chos
     raise UsageError("out of memory", place=file, remedy=remedy)
 
 
+def _inputs(path: Path) -> Iterator[Path]:
+    if path.is_dir():
+        from cluster._library.experiments.read_files import files_of_run  # a single history does without this import
+
+        yield from files_of_run(path)
+    else:
+        yield path
+
+
 def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) -> int:
     path = Path(file)
+    if chosen["to"] and chosen["target"]:
+        refuse_input(Path(chosen["target"]), _inputs(path))
     if path.is_dir():
         if chosen["model"] or chosen["format"]:
             remedy = "--check NAME, such as --check linearizable:model=keyspace, or a FILE"

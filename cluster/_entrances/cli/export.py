@@ -1,11 +1,13 @@
 """The command `export` writes the tables of a recorded run as CSV."""
 
+import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import click
 
+from cluster._base.overwriting import OwnTest, begins_with, require_room
 from cluster._base.printable import printable
 from cluster._base.spreadsheet import csv_lines
 from cluster._experiments.report.rows import TABLES
@@ -35,6 +37,8 @@ def export_command(folder: Path, table: str | None, target: Path | None, bodies:
     Exit status 2 if a part of the run is missing."""
     wanted = TABLES if table is None else {table: find_table(table, TABLES)}
     run, _, missing = load_run(folder)
+    if table is None or target is not None:
+        require_room(target or folder, {f"{name}.csv": _is_table(each.columns) for name, each in wanted.items()})
     scenario = recorded_scenario(folder, run)
     # These come first, so that nothing is written if the run has no bodies.
     messages = with_bodies(table or MESSAGES, run, folder, scenario) if bodies else None
@@ -52,6 +56,11 @@ def export_command(folder: Path, table: str | None, target: Path | None, bodies:
     for what in missing:
         print(printable(f"incomplete: {folder}: {what}"), file=sys.stderr)
     return 2 if missing else 0
+
+
+def _is_table(columns: Sequence[str]) -> OwnTest:
+    """Later releases add columns, so a table is known by its first ones."""
+    return begins_with(re.escape(next(csv_lines(columns[:2], ())).rstrip()) + ",")
 
 
 def _print(lines: Iterator[str]) -> None:

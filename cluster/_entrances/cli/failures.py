@@ -13,16 +13,20 @@ import click
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.lifeline import end_with_pool_owner
+from cluster._base.overwriting import require_room
 from cluster._base.state_folder import FAILURES, make_output_folder
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.progress import progress
+from cluster._experiments.execution.run_directory import is_own_page
 from cluster._experiments.failures.functions import FUNCTIONS
 from cluster._experiments.failures.losses import Case, cases
 from cluster._experiments.failures.page import render_page
 from cluster._experiments.failures.table import Row, Settings
 from cluster._experiments.failures.trial import measure
 from cluster._library.connection.session import STATE
+
+_USUAL_PAGE = Path(STATE, FAILURES)
 
 
 @click.command("failures")
@@ -35,7 +39,7 @@ from cluster._library.connection.session import STATE
     "--out",
     "page",
     type=click.Path(dir_okay=False, path_type=Path),
-    default=f"{STATE}/{FAILURES}",
+    default=str(_USUAL_PAGE),
     help="HTML file to write.",
 )
 @out.as_json
@@ -48,6 +52,8 @@ def failures_command(
     settings, chosen = Settings(masters, seed, parse_duration(lasting, place="--for")), cases(masters, words)
     if not 5 <= settings.lasting <= 3600:
         raise UsageError(f"{lasting} is not possible", place="--for", remedy="5s to 1h")
+    if page == _USUAL_PAGE:  # the user has not named this file
+        require_room(page.parent, {page.name: is_own_page})
     try:
         make_output_folder(page.parent)
     except OSError as error:

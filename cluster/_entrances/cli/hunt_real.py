@@ -10,6 +10,7 @@ from typing import Any
 import yaml
 
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import require_whole_folder
 from cluster._base.printable import printable
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
@@ -18,7 +19,6 @@ from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text, outcomes_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from cluster._entrances.cli.hunt_progress import hits_line, judged_lines, untried_lines
-from cluster._experiments.campaign.driver import check_new_folder
 from cluster._experiments.campaign.real_shrink import Rate
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.seeds import parse as parse_seeds
@@ -100,7 +100,8 @@ def _checked_folder(scenario: Scenario, seeds: range, flags: dict[str, Any], nam
     """Returns the folder for the runs. Raises UsageError if they cannot be made."""
     if flags["schedule"]:
         raise UsageError("is for the simulator only", place="--schedule", remedy="leave it out")
-    check_new_folder(named)
+    if named:
+        require_whole_folder(Path(named), option="--keep-failures" if flags.get("keep") else "--out")
     real.check_possible(scenario, seeds.start)
     name = f"{scenario.name.replace('/', '-')}-{suffix}"
     return HuntFolder(Path(named) if named else new_folder(Path(STATE) / RUNS, name))

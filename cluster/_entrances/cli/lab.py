@@ -14,9 +14,10 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import require_room
 from cluster._base.program import command_line, program
 from cluster._course.labs import explain, handout, results
-from cluster._course.labs.autograder import autograder_zip, grader_zip
+from cluster._course.labs.autograder import autograder_zip, grader_zip, is_autograder
 from cluster._course.labs.definition import Lab, is_source, load_lab, shipped_folders, shipped_lab
 from cluster._course.labs.handins import exports
 from cluster._course.labs.process.parallel import usable_cores
@@ -33,8 +34,7 @@ from cluster._entrances.cli.lab_options import (
     junit_option,
     key_option,
     lab_option,
-    require_folders,
-    require_not_inputs,
+    require_results,
     rubric_option,
     run_option,
     student_option,
@@ -192,7 +192,6 @@ def check_command(
         raise UsageError("give --seed or --order, not both")
     if search is not None and math.isnan(search):
         raise UsageError("not a number", place="--search")
-    require_folders(junit, classroom50)
     identity = results.classroom_identity(os.environ) if classroom50 else {}
     folder = _checked_path(folder, name)
     hand_in = exports.one_hand_in(folder)
@@ -207,6 +206,7 @@ def check_command(
         checked_lab(name or submission.lab_address()),
         student or identity.get("owner") or submission.student,
     )
+    require_results([junit, classroom50], [folder, lab.folder])
     submission = replace(submission if name else submission_of(hand_in, lab), chosen=_parameters(lab, chosen))
     if alone:
         return lab_replay.replay(lab, submission, student, lab_replay.Replay(seed or 0, rule, order, show))
@@ -262,14 +262,16 @@ def gradescope_command(
         raise UsageError("--run, --build and --install go with --challenge")
     if challenge and rubric:
         raise UsageError("--rubric goes with a lab", remedy="a challenge has its own bars, so leave it out")
-    file = file or Path("autograder.zip")
-    require_folders(file)
-    require_not_inputs([file], [])
+    if file is None:
+        file = Path("autograder.zip")
+        require_room(Path(), {file.name: is_autograder}, "")
+    require_results([file])
     if challenge:
         data = _challenge_zip(challenge, key, start, build, packages)
     else:
         lab = teachers_lab(name)
         lab_options.require_rubric(lab, rubric)
+        require_results([file], [lab.folder])
         data = autograder_zip(lab, key, rubric or "")
     replace_file(file, data, 0o600)
     click.echo(f"{file} holds your key{' and the references' * (not challenge)}: upload it, and give it to no student")

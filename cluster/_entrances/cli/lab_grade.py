@@ -43,8 +43,7 @@ from cluster._entrances.cli.lab_options import (
     junit_option,
     key_option,
     lab_option,
-    require_folders,
-    require_not_inputs,
+    require_results,
     require_rubric,
     rubric_option,
     run_option,
@@ -104,8 +103,8 @@ def grade_command(
     A hand-in is a folder, a zip, a .tar.gz, or a whole export of Canvas or Moodle. The exit status is the worst that
     `check` would have.
     """
-    require_folders(table, junit, gradescope)
-    require_not_inputs([table, junit, gradescope], [roster, *folders])
+    require_results([table], [roster, *folders])  # the new table may take the place of that of --again
+    require_results([junit, gradescope], [roster, again, *folders])
     if name if challenge else start or build:
         raise UsageError("--run and --build go with --challenge, and --lab goes without it")
     if challenge and (rubric or jobs):
@@ -123,6 +122,8 @@ def grade_command(
     else:
         lab = checked_lab(name) if name else _common_lab([submission_of(hand_in, None) for hand_in in hand_ins])
     _require_whole(lab)
+    if not challenge:
+        require_results([table, junit, gradescope], [lab.folder])
     require_rubric(lab, rubric)
     rows = rows_of(lab, hand_ins, listed, student)
     if listed:

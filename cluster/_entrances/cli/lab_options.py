@@ -1,11 +1,13 @@
 """The options and checks that several `lab` commands share."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import begins_with, files_below, require_replaceable
+from cluster._course.labs.autograder import is_autograder
 from cluster._course.labs.definition import Lab, find_lab
 from cluster._course.labs.process.client import one_line
 from cluster._course.labs.rubrics import RUBRICS
@@ -20,6 +22,9 @@ HAND_IN = click.Path(exists=True, path_type=Path)
 INPUT = click.Path(exists=True, dir_okay=False, path_type=Path)
 OUTPUT = click.Path(dir_okay=False, writable=True, path_type=Path)
 COUNT = click.IntRange(1, 1_000_000)
+_is_table_or_report = begins_with(
+    r'folder,student,points,of,|<\?xml[^>]*>\s*<testsuites|\{\s*("score": |"schema": "classroom50/)'
+)
 
 
 class _KeyFile(click.Path):
@@ -93,17 +98,20 @@ def require_rubric(lab: Lab, rubric: str | None) -> None:
         preparing.require_rubric(lab, rubric)
 
 
-def require_not_inputs(outputs: Sequence[Path | None], inputs: Sequence[Path | None]) -> None:
-    """Raises UsageError if a result would replace the key or one of these files."""
+def require_results(results: Sequence[Path | None], read: Sequence[Path | None] = ()) -> None:
+    """Raises UsageError if a result could not be written, or would replace the key or something that is `read`."""
     context = click.get_current_context(silent=True)
-    read = [*inputs, context.meta.get(_KEY_FILE) if context else None]
-    for output in filter(None, outputs):
-        if output.exists() and any(map(output.samefile, filter(None, read))):
-            raise UsageError("the command reads this file", place=str(output), remedy="name another for the result")
+    key = context.meta.get(_KEY_FILE) if context else None
+    for result in filter(None, results):
+        require_replaceable(result, _inputs([*read, key], result))
 
 
-def require_folders(*files: Path | None) -> None:
-    """Raises UsageError if a result could not be written, so that the work for it is not even begun."""
-    for file in filter(None, files):
-        if not file.parent.is_dir():
-            raise UsageError("its folder does not exist", place=str(file))
+def _inputs(paths: Sequence[Path | None], result: Path) -> Iterator[Path]:
+    """A hand-in is read with all its files, under any name. Only an earlier result in it is no input."""
+    for path in filter(None, paths):
+        if not path.is_dir() or not is_own_result(result):
+            yield from files_below(path)
+
+
+def is_own_result(file: Path) -> bool:
+    return _is_table_or_report(file) or is_autograder(file)

@@ -1,6 +1,7 @@
 """The command `lab pack` makes what students install."""
 
 import shlex
+import zipfile
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
@@ -9,6 +10,7 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import require_room
 from cluster._course.labs.definition import COURSE, shipped_folders
 from cluster._course.labs.package import students_wheel
 from cluster._entrances.cli.lab_options import require_rubric, rubric_option, teachers_lab
@@ -30,6 +32,7 @@ def pack_command(names: Sequence[str], rubric: str | None, out: Path) -> None:
     for lab in labs:
         require_rubric(lab, rubric)
     name, data = students_wheel(labs, rubric or "", int(f"{datetime.now(UTC):%Y%m%d%H%M%S}"))
+    require_room(out, {name: zipfile.is_zipfile})  # its name has the second, so only a hasty repetition meets it
     replace_file(out / name, data, 0o644)
     click.echo(
         f"{out / name} has {', '.join(lab.name for lab in labs)}. Under that very name, students install it with"

@@ -10,6 +10,7 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import OwnTest, begins_with, require_room
 from cluster._base.program import command_line
 from cluster._course.labs import explain, grading
 from cluster._course.labs.definition import Lab
@@ -22,6 +23,10 @@ from cluster._course.labs.simulation import Solution
 from cluster._course.labs.submission import Submission
 
 TRACE_LINES = 12
+# A solution that fails before its first step leaves empty files.
+_is_empty = begins_with(r"\Z")
+_is_trace = begins_with(r"\Z|== \S| *\d+\.\d{3} s  ")
+_is_scenario = begins_with(r"\Z|capstan: 1\n")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +44,7 @@ def replay(lab: Lab, submission: Submission, student: str, wanted: Replay) -> in
     parameters = submission.parameters(lab, student)
     if problem := submission.problem(lab, parameters):
         raise UsageError(problem)
+    _require_room(submission.folder, (TRACE, PAGE, SCENARIO) if lab.scenarios else (TRACE, PAGE))
     with SolutionProcess(grading.cpu_seconds(lab.cost, 1 if lab.scenarios else 0)) as process:
         solution = Solution(lab, with_ours(lab, submission.files, parameters), parameters, process)
         repeat = _replay_scenario if lab.scenarios else _replay_calls
@@ -95,9 +101,29 @@ def _replay_scenario(solution: Solution, folder: Path, options: Sequence[str], w
     return 2 if explanation.is_error else int(bool(failure))
 
 
+def _require_room(folder: Path, names: Sequence[str]) -> None:
+    from cluster._experiments.execution.run_directory import is_own_page  # only a replay needs this slow import
+
+    def is_page(file: Path) -> bool:
+        return is_own_page(file) or _is_empty(file)
+
+    def is_finding(file: Path) -> bool:
+        # A student's own scenario begins in the same way, but has no page beside it.
+        return _is_scenario(file) and is_page(_file_for(folder, PAGE))
+
+    tests: dict[str, OwnTest] = {TRACE: _is_trace, PAGE: is_page, SCENARIO: is_finding}
+    files = {_file_for(folder, name): tests[name] for name in names}
+    for file, is_own in files.items():
+        require_room(file.parent, {file.name: is_own}, "")
+
+
+def _file_for(folder: Path, name: str) -> Path:
+    """Returns the file in a hand-in, or beside one that is an archive."""
+    return folder / name if folder.is_dir() else Path(f"{folder}.{name}")
+
+
 def _write(folder: Path, name: str, text: str) -> Path:
-    """Writes a file into a hand-in, or beside one that is an archive."""
-    file = folder / name if folder.is_dir() else Path(f"{folder}.{name}")
+    file = _file_for(folder, name)
     replace_file(file, text.encode(), sync=False)
     return file
 

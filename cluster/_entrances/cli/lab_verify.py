@@ -9,6 +9,7 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import files_below, require_replaceable
 from cluster._course.labs import harmless
 from cluster._course.labs.definition import Lab, shipped_folders
 from cluster._course.labs.mutants import Mutant
@@ -53,11 +54,12 @@ def verify_command(
         raise UsageError("--mutants-only, --only and --survivors do not go with --no-mutants")
     if (only or survivors) and len(names) != 1:
         raise UsageError("--only and --survivors are for one lab", remedy="name it")
-    if survivors and not survivors.parent.is_dir():
-        raise UsageError("its folder does not exist", place=str(survivors))
     if survivors and survivors.name == harmless.FILE:
         raise UsageError("--survivors would overwrite the reasons in it", place=str(survivors), remedy="name another")
     labs = [teachers_lab(name) for name in names or map(str, shipped_folders())]
+    if survivors:  # it may lie in the lab's folder, and reading its entries shows whether a YAML file is a list of them
+        read = (file for file in files_below(labs[0].folder) if file.suffix in (".py", ".md"))
+        require_replaceable(survivors, read)
     status = 0
     for lab, mutation in [(lab, None if no_mutants else Mutation(lab)) for lab in labs]:
         click.echo(f"lab {lab.name}")

@@ -6,9 +6,12 @@ from pathlib import Path
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import refuse_input, require_room
 from cluster._base.units import parse_duration
 from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.execution.run_directory import is_own_page
 from cluster._experiments.history.run import Run
+from cluster._library.experiments.read_files import files_of_run
 from cluster._library.experiments.runs import COMPARISON, PAGE, load_run
 from cluster._library.messages.run_bodies import bodies_of
 from cluster._library.spec.option_names import renamed
@@ -41,13 +44,17 @@ def report_command(
         option = "--around" if around else "--bodies"
         raise UsageError("a comparison draws no messages", place=option, remedy="name one folder")
     runs = [load_run(folder) for folder in folders]
+    if target is None:
+        target = folders[-1] / (PAGE if len(runs) == 1 else COMPARISON)
+        require_room(folders[-1], {target.name: is_own_page})
+    for folder in folders:
+        refuse_input(target, files_of_run(folder))
     if len(runs) == 1:
         text = _page(folders[0], *runs[0][:2], around, bodies=bodies)
     else:
         from cluster._experiments.report.compare import compare
 
         text = compare(*runs[0][:2], *runs[1][:2])
-    target = target or folders[-1] / (PAGE if len(runs) == 1 else COMPARISON)
     _write(target, text)
     click.echo(str(target))
     if show and not webbrowser.open(target.resolve().as_uri()):

@@ -2,6 +2,7 @@
 
 import json
 import sys
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -9,6 +10,7 @@ import click
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import refuse_input
 from cluster._base.printable import printable
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.registry import CHECKS
@@ -174,6 +176,10 @@ def schema_text() -> str:
 def convert_command(path: str, form: str, target: str, launcher: str, cluster: str, partly: bool) -> int:
     """Convert FILE, a scenario or an experiment of Chaos Mesh, Litmus or Chaos Toolkit, to one of two formats."""
     scenario = files.load(path, CHECKS)
+    if target != "-":
+        from cluster._library.experiments.read_files import files_of_scenario  # a slow import that others do without
+
+        refuse_input(Path(target), chain([files.find(path)], files_of_scenario(scenario)))
     if form == "capstan":
         from cluster._experiments.scenario import writer as scenario_writer
 

@@ -1,13 +1,17 @@
 """Folders of runs that failed, and of the smallest one: they are run again, which gives the same to the byte."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from itertools import count
 from pathlib import Path
 from typing import Protocol
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.listing import matching
+from cluster._base.overwriting import refuse_input, require_room
 from cluster._base.state_folder import make_output_folder
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.shrink import ShrinkResult
@@ -59,6 +63,46 @@ class Minimal:
     @property
     def run_folder(self) -> Path:
         return self.place / run_directory.OF_FINDING
+
+
+def require_room_for_failures(place: Path, seeds: range, scenario_file: Path) -> None:
+    """Raises UsageError if keeping the run of one of these seeds would replace something foreign."""
+    require_room(place, {}, "--keep-failures")
+    for path in matching(place, "seed-*"):
+        if (seed := path.name.removeprefix("seed-")).isdecimal() and int(seed) in seeds:
+            _require_room_for_repeated(path, scenario_file, "--keep-failures")
+
+
+def require_room_for_minimal(place: Path, scenario_file: Path) -> None:
+    """Raises UsageError if `save_minimal` would replace something foreign, or the scenario that is being shrunk."""
+    recorded = place / run_directory.OF_FINDING
+
+    def is_as_recorded(file: Path) -> bool:
+        copy = recorded / run_directory.SCENARIO
+        return file.is_file() and copy.is_file() and file.read_bytes() == copy.read_bytes()
+
+    refuse_input(place / MINIMAL, [scenario_file])
+    require_room(place, {MINIMAL: is_as_recorded})
+    _require_room_for_repeated(recorded, scenario_file, "--out")
+
+
+def place_for_minimal(base: Path, name: str, scenario_file: Path) -> Path:
+    """Returns the folder of that name, or the first with a number if the user has changed what is there."""
+    require_room(base, {})  # or no number would do
+    for number in count(1):
+        place = base / (name if number == 1 else f"{name}-{number}")
+        with suppress(UsageError):
+            require_room_for_minimal(place, scenario_file)
+            break
+    return place
+
+
+def _require_room_for_repeated(path: Path, scenario_file: Path, option: str) -> None:
+    """A campaign's simulated runs can be made again from their seeds, so a later campaign may replace them."""
+    require_room(path.parent, {path.name: Path.is_dir}, option)
+    refuse_input(path / run_directory.SCENARIO, [scenario_file])
+    if not run_directory.is_run_summary(path / run_directory.SUMMARY):
+        run_directory.require_room_for_run(path, option)
 
 
 def write_failures(scenario: Scenario, failures: Sequence[Result], place: Path, options: ReplayOptions) -> list[str]:

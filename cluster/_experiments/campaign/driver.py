@@ -12,7 +12,7 @@ from functools import cached_property
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._base.listing import entries
+from cluster._base.overwriting import require_whole_folder
 from cluster._experiments.campaign import artifacts, scenario_job
 from cluster._experiments.campaign.artifacts import Minimal
 from cluster._experiments.campaign.campaign import Campaign
@@ -122,6 +122,10 @@ class CampaignDriver(_Driver):
     """Runs every seed, keeps the runs that fail, and shrinks one of them."""
 
     def __init__(self, scenario: Scenario, options: CampaignOptions) -> None:
+        if options.keep:
+            artifacts.require_room_for_failures(Path(options.keep), options.seeds, Path(options.file))
+        if options.out and options.shrink:
+            artifacts.require_room_for_minimal(Path(options.out), Path(options.file))
         super().__init__(scenario, options, Campaign(options.seeds, sample(options.seeds, options.twice), options.jobs))
         self.kept: list[str] = []
         self.minimal: Minimal | None = None
@@ -144,7 +148,8 @@ class CampaignDriver(_Driver):
         shrinker, drawn = self._shrinker(executor, chosen), for_seed(scenario, seed)
         shrunk = shrinker.shrink(FailingCase(drawn, drawn.seed, options.schedule), first)
         self.statistics.interrupted = shrinker.interrupted
-        place = Path(options.out or Path(options.keep or ".capstan/runs") / f"{drawn.name}-minimal-{seed}")
+        base, name = Path(options.keep or ".capstan/runs"), f"{drawn.name}-minimal-{seed}"
+        place = Path(options.out) if options.out else artifacts.place_for_minimal(base, name, Path(options.file))
         self.minimal = artifacts.save_minimal(drawn, shrunk, place)
         self.on_shrunk(self.minimal)
 
@@ -154,7 +159,8 @@ class HuntDriver(_Driver):
 
     def __init__(self, scenario: Scenario, options: HuntOptions) -> None:
         order = options.campaign
-        check_new_folder(order.out)
+        if order.out:
+            require_whole_folder(Path(order.out))
         validate(scenario)
         first = for_seed(scenario, order.seeds[0])
         try:
@@ -226,18 +232,3 @@ def open_executor(job: Job, workers: int, dask: str) -> tuple[Executor, int]:
 
     pool = DaskPool(job, dask)
     return pool, pool.size
-
-
-def check_new_folder(name: str) -> None:
-    """Refuses a folder with files in it, so that none of the user's is replaced."""
-    if not name:
-        return
-    folder, remedy = Path(name), "name a new or an empty folder"
-    try:
-        existing = next(each for each in (folder, *folder.absolute().parents) if each.exists() or each.is_symlink())
-        if not existing.is_dir():
-            raise UsageError(f"{existing} is no folder", place="--out", remedy=remedy)
-        if existing == folder and entries(folder):
-            raise UsageError(f"{name} is not empty", place="--out", remedy=remedy)
-    except OSError as error:
-        raise UsageError(f"{name}: {error.strerror}", place="--out", remedy=remedy) from None

@@ -38,13 +38,15 @@ from cluster._base.durable import make_folder, replacing
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.listing import matching
-from cluster._base.state_folder import make_output_folder
+from cluster._base.overwriting import always, begins_with, never, require_room
+from cluster._base.state_folder import REMOVABLE, make_output_folder
 from cluster._base.trees import sync_trees
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.own_check import masked_finals
 from cluster._experiments.execution.source import source
 from cluster._experiments.history.absences import with_absences
 from cluster._experiments.history.bodies import Body
+from cluster._experiments.history.crash_states import BUNDLES
 from cluster._experiments.history.effects import Absence
 from cluster._experiments.history.fault_record import ClientPlace
 from cluster._experiments.history.old_failures import failure_from_words
@@ -84,18 +86,35 @@ BODIES = "bodies.msgpack"
 QUOTED = "secrets.json"
 _POD_LOGS, _CLIENT_LOGS, _PREVIOUS = "log/pods", "log/clients", ".previous"
 _MEMBERS = "members"
+JUNIT, TOOLKIT, REPORT = "junit.xml", "chaostoolkit.json", "report.html"
+NAMES = (
+    *(SUMMARY, SCENARIO, VERDICT, HISTORY, JOURNAL, EVENTS, BODIES, QUOTED, JUNIT, TOOLKIT, REPORT),
+    *("log", "cluster", "controls", _MEMBERS, BUNDLES),
+)
+"""All that a run may write or remove in its folder. A run on real processes has its own cluster in `cluster`."""
+is_run_summary = begins_with(r'\{\s*"format": \d+,.*"meta": \{')
+is_own_page = begins_with(r"\s*<!doctype html>.*<style>.*--bg: #f6f7f9; --card: #fff;")
+"""The pages of all releases begin with the colours of `theme.css`."""
 _BY_UMASK = 0o666
 _BODY_TYPES = [str, int, str, str, str, int, int, int, bytes]
 """A row of the bodies has the two times and these other fields of a sending's record, and then the body."""
 _this_source = cache(source)
 
 
+def require_room_for_run(directory: Path, option: str = "--out") -> None:
+    """Raises UsageError if recording a run would replace anything in the folder, an earlier run included."""
+    if is_run_summary(directory / SUMMARY):
+        remedy = f"choose another folder with {option}"
+        raise UsageError("there is a run in this folder already", place=str(directory), remedy=remedy)
+    # The live page makes a folder, and starts the run from a scenario that it has put there.
+    is_prepared = (directory / REMOVABLE).exists()
+    require_room(directory, {name: always if is_prepared and name == SCENARIO else never for name in NAMES}, option)
+
+
 def create(directory: Path, meta: Meta, scenario: str, place: str = "") -> None:
     """Create the folder before the run begins. `place`: the path of the scenario's file, since manifests are found
-    relative to it. UsageError if the folder holds a run already."""
-    if (directory / SUMMARY).exists():
-        remedy = "choose another folder with --out"
-        raise UsageError("there is a run in this folder already", place=str(directory), remedy=remedy)
+    relative to it. UsageError if the folder has no room for it."""
+    require_room_for_run(directory)
     try:
         make_output_folder(directory)
     except OSError as error:
@@ -501,8 +520,6 @@ def _read_logs(directory: Path) -> tuple[ContainerLog, ...]:
 
 
 # ── reports ──────────────────────────────────────────────────────────────────────────────────────────────────
-
-JUNIT, TOOLKIT, REPORT = "junit.xml", "chaostoolkit.json", "report.html"
 
 
 def write_reports(run: Run, verdict: Verdict, directory: Path) -> None:

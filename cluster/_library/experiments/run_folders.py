@@ -6,13 +6,13 @@ from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
-from cluster._base.state_folder import make_output_folder
+from cluster._base.state_folder import REMOVABLE, make_output_folder
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.os_process import is_alive
 
 MAX_RUNS, MAX_BYTES = 100, 1_000_000_000
 """Of the runs that are over. The latest is kept whatever its size."""
-MARK = ".removable"
+MARK = REMOVABLE
 """A file in the folder, with the process that makes the run and what the folder was then. So one that was renamed or
 copied is the user's, like one without the file."""
 OWN_FOLDERS = ("log", "cluster")

@@ -17,9 +17,8 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
-from cluster._base.listing import entries
+from cluster._base.overwriting import never, require_room, require_whole_folder
 from cluster._base.state_folder import make_output_folder
-from cluster._experiments.campaign.driver import check_new_folder
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._library.experiments.run_folders import MARK
 from cluster._library.experiments.sweep_identity import DIFFERENCES
@@ -38,9 +37,8 @@ def claimed(
     that only earlier commands have written.
 
     Raises UsageError, and changes nothing, if the folder has another sweep or if a file of the user's is in the way."""
+    require_room(folder, {})
     try:
-        if not folder.is_dir():
-            check_new_folder(str(folder))
         make_output_folder(folder)
         lock = os.open(folder, os.O_RDONLY | os.O_CLOEXEC)
     except OSError as error:
@@ -52,10 +50,7 @@ def claimed(
             remedy = "wait for it, or name another folder"
             raise UsageError(f"another command is at work in {folder}", place="--out", remedy=remedy) from None
         earlier = _written_files(folder, identity)
-        for name in files:
-            if name not in earlier and os.path.lexists(folder / name):
-                text = f"{folder / name} was not written by this sweep, and would be replaced"
-                raise UsageError(text, place="--out", remedy="move it away")
+        require_room(folder, {name: never for name in files if name not in earlier})
         if not {*files} <= {*earlier}:  # on a full disk, a command that adds nothing can still print the summary
             state = {FIELD: FORMAT, "sweep": identity, "files": sorted({*earlier, *files})}
             # With the digests, one could test guesses of a password.
@@ -71,9 +66,8 @@ def _written_files(folder: Path, identity: Mapping[str, str]) -> list[str]:
     file = folder / STATE
     if not file.is_file():
         # A kill during the very first write leaves the file that was to become the state.
-        if {entry.name for entry in entries(folder)} <= {MARK, f"{STATE}.aside"}:
-            return []
-        raise UsageError(f"{folder} is not empty", place="--out", remedy=_ANOTHER)
+        require_whole_folder(folder, lambda entry: entry.name in (MARK, f"{STATE}.aside"))
+        return []
     try:
         state = json.loads(file.read_bytes())
         check_format("the sweep", state.get(FIELD), FORMAT, str(file))

@@ -14,6 +14,7 @@ from pathlib import Path
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries
+from cluster._base.overwriting import require_whole_folder
 from cluster._base.state_folder import RUNS, STATE, make_output_folder
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._library.experiments.run_folders import new_folder
@@ -33,7 +34,7 @@ class AnswerFolder:
         self._home = home
         self._out = out
         self._lock = ExitStack()
-        if out is not None and out.exists():
+        if out is not None:
             _leftovers_in(out)
 
     @cached_property
@@ -72,19 +73,20 @@ class AnswerFolder:
 
 def _leftovers_in(folder: Path) -> list[Path]:
     """Returns the files of an unfinished answer. Raises UsageError if there is anything else."""
-    refusal = UsageError("it exists already, and is not an empty folder", place=str(folder), remedy="name a new one")
-    if not folder.is_dir() or any(os.path.lexists(folder / name) for name in (ANSWER, CUTS_ANSWER)):
-        raise refusal
     index = index_of(folder)
-    files = [file for file in entries(folder) if file.name != INDEX]
-    for file in files:
+
+    def is_left_over(file: Path) -> bool:
+        if file.name in (ANSWER, CUTS_ANSWER):
+            return False  # a finished answer is a record, which is kept
+        if file.name == INDEX:
+            return bool(index) or not file.lstat().st_size
         if file.suffix == _HALF_WRITTEN and file.stem in index:
-            continue
-        if file.name not in index or not file.is_file():
-            raise refusal
-        if _digest(file.read_bytes()) not in index[file.name]:
-            raise refusal  # the user has edited it
-    return files
+            return True
+        # A file that the user has edited is theirs.
+        return file.name in index and file.is_file() and _digest(file.read_bytes()) in index[file.name]
+
+    require_whole_folder(folder, is_left_over)
+    return [file for file in entries(folder) if file.name != INDEX] if folder.is_dir() else []
 
 
 def _digest(data: bytes) -> str:

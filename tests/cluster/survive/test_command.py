@@ -121,7 +121,7 @@ def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_an
         ([deployment(), service()], [".", "--skip", "wbe"], "--skip: there is no Service wbe"),
         ([deployment(), service()], [".", "--set", "a=b"], "--set: is for a Helm chart"),
         ([deployment(), service()], [".", "--within", "0"], "--within: 0 is not possible"),
-        ([deployment(), service()], [".", "--out", "."], "it exists already"),
+        ([deployment(), service()], [".", "--out", "."], "is not empty"),
         ([deployment(), service()], [".", "--on", "dev"], "--cluster: takes the application from the cluster"),
         ([], ["--on", "dev"], "there is no cluster 'dev' here"),
     ],

@@ -64,7 +64,7 @@ def test_an_interrupted_command_can_be_repeated():
 def test_nothing_else_is_replaced(name):
     interrupted()
     write(f"answer/{name}", "mine")
-    with pytest.raises(UsageError, match="it exists already"):
+    with pytest.raises(UsageError, match=f"it has {name.partition('/')[0]};"):
         survive(".", world="sim", out="answer")
     assert Path("answer", name).read_text() == "mine"
 

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.overwriting import require_new
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade
 from cluster._course.labs.handins import gradebook
@@ -12,7 +13,7 @@ from cluster._course.labs.handins.exports import HandIn
 from cluster._course.labs.handins.feedback import feedback_zip, is_deliverable
 from cluster._course.labs.handins.roster import Roster, Student
 from cluster._course.labs.handins.students import Row
-from cluster._course.labs.handout import new_folder, require_new
+from cluster._course.labs.handout import new_folder
 from cluster._course.labs.process.client import one_line
 from cluster._experiments.checkers.numbers import counted
 

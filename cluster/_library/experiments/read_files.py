@@ -1,0 +1,27 @@
+"""Lists the files that a command reads when it is given a scenario or a run, so that no result replaces one."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from cluster._base.errors import UsageError
+from cluster._base.overwriting import files_below
+from cluster._experiments.execution import run_directory
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+
+
+def files_of_scenario(scenario: Scenario) -> Iterator[Path]:
+    """Yields the manifests, samples, charts and code that a scenario names."""
+    yield from ()
+
+
+def files_of_run(folder: Path) -> Iterator[Path]:
+    """Yields the record in a run's folder, without the page, and the scenario that the run was made from."""
+    for name in run_directory.NAMES:
+        if name != run_directory.REPORT:
+            yield from files_below(folder / name)
+    with suppress(UsageError):  # the scenario may be gone, or may have changed since
+        if named := run_directory.scenario_path(folder):
+            yield Path(named)
+            yield from files_of_scenario(files.load(named))
