@@ -534,6 +534,8 @@ class ClusterSpec:
     """The timers that the user has set, by their names in timers.py. `timing` has their values already."""
     added: Mapping[str, AddedHosts] = field(default_factory=dict)
     """The hosts that run functions of the user's, by their kind. Their files have absolute paths."""
+    kept_code: Mapping[str, Mapping[str, str]] = field(default_factory=dict, compare=False, repr=False)
+    """In a run's own cluster, the files of the start (`inputs.as_texts`) for each added file and each lab's folder."""
     master_nodes: bool = False
     """Whether the masters are Nodes too, as under kubeadm."""
     kubelet: Mapping[str, Any] = field(default_factory=dict)

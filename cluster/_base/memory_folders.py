@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from cluster._base.inputs import NO_FILES, Files, place_of
+
 
 @dataclass(frozen=True, eq=False)
 class MemoryFolder:
@@ -45,13 +47,24 @@ def mounted_at(folder: Path) -> MemoryFolder | None:
     return _mounted.get(folder)
 
 
-def is_file(path: Path) -> bool:
+def _kept(path: Path, kept: Files) -> bytes | None:
+    """Finding a file's place takes system calls, and a host asks at each boot, mostly by that very name."""
+    if (name := str(path)) not in kept and any(place.endswith(path.name) for place in kept):
+        name = place_of(path)
+    return kept.get(name)
+
+
+def is_file(path: Path, kept: Files = NO_FILES) -> bool:
+    if _kept(path, kept) is not None:
+        return True
     folder = mounted_at(path.parent)
     return path.is_file() if folder is None else path.name in folder.files
 
 
-def read_bytes(path: Path) -> bytes:
+def read_bytes(path: Path, kept: Files = NO_FILES) -> bytes:
     """Raises OSError."""
+    if (data := _kept(path, kept)) is not None:
+        return data
     folder = mounted_at(path.parent)
     if folder is None:
         return path.read_bytes()

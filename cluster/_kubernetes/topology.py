@@ -216,8 +216,13 @@ def _added_hosts(spec: ClusterSpec, folders: ClusterPaths | None, machines: Coll
             hosts = spec.added[name.rpartition("-")[0]]
             around = _surroundings(spec, name, machine, folders)
             config = {"file": hosts.file, "function": hosts.function, "args": dict(hosts.args), "around": around}
-            found.append(Placement(name, machine, Spec(OWN_HOST, config)))
+            found.append(Placement(name, machine, Spec(OWN_HOST, config | _kept_code(spec, [hosts.file]))))
     return found
+
+
+def _kept_code(spec: ClusterSpec, programs: Collection[str]) -> dict[str, Any]:
+    kept = {name: text for each in programs for name, text in spec.kept_code.get(each, {}).items()}
+    return {"kept": kept} if kept else {}
 
 
 def _surroundings(spec: ClusterSpec, name: Address, machine: str, folders: ClusterPaths | None) -> dict[str, Any]:
@@ -265,7 +270,8 @@ def _as_chosen(spec: ClusterSpec, hosts: list[Placement], folders: ClusterPaths 
 
 def _replaced(spec: ClusterSpec, component: str, name: Address, ours: Spec) -> Spec:
     if folders := {part: folder for part, folder in labs_in(spec.replace).items() if LAB_PARTS[part] == component}:
-        return Spec(LAB_TARGETS[component], {"folders": folders, "config": ours.config})
+        config = {"folders": folders, "config": ours.config}
+        return Spec(LAB_TARGETS[component], config | _kept_code(spec, folders.values()))
     target = spec.replace.get(name) or spec.replace.get(component)
     if not target or target == UPSTREAM:
         return ours

@@ -9,6 +9,7 @@ from typing import Any
 
 from cluster._base.added_hosts import PRINTED, TASK_ENDED, TRACEBACK, AddedHosts
 from cluster._base.errors import StatusError
+from cluster._base.inputs import NO_FILES, Inputs, from_texts
 from cluster._base.printable import printable
 from cluster._own_hosts import face, watchdog
 from cluster._own_hosts.guard import Guard
@@ -25,13 +26,17 @@ class Config:
     function: str
     args: Mapping[str, Any] = field(default_factory=dict)
     around: face.Surroundings = field(default_factory=face.Surroundings)
+    kept: Mapping[str, str] = field(default_factory=dict)
+    """The files of the start of a run. Without them each boot reads the disk."""
 
 
-def check_files(added: Mapping[str, AddedHosts]) -> None:
+def check_files(added: Mapping[str, AddedHosts], inputs: Inputs | None = None) -> None:
     """Executes the files without a host, so that a mistake shows before anything is started. Raises UsageError."""
     for hosts in added.values():
         guard = Guard(float, lambda error: None)
-        program = Program(hosts.file, guard, lambda text: None, float)
+        program = Program(
+            hosts.file, guard, lambda text: None, float, inputs.program(hosts.file) if inputs else NO_FILES
+        )
         watchdog.load(partial(program.function, hosts.function, hosts.args), guard)
 
 
@@ -49,7 +54,7 @@ class _Boot:
         self._guard = Guard(host.clock.monotonic, self._failed_in_background)
         self._piles = Piles(host, self._guard, len(config.around.hosts))
         self._guard.on_tasks = self._piles.set_tasks
-        self._program = Program(config.file, self._guard, self._print, host.clock.now)
+        self._program = Program(config.file, self._guard, self._print, host.clock.now, from_texts(config.kept))
         self._places_of_ended_tasks: set[str] = set()
 
     async def run(self) -> None:

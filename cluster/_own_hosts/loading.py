@@ -15,6 +15,7 @@ from typing import Any
 
 from cluster._base import memory_folders
 from cluster._base.errors import OwnCodeError, UsageError
+from cluster._base.inputs import NO_FILES, Files
 from cluster._base.units import parse_duration
 from cluster._base.user_modules import UserModules
 from cluster._base.user_sources import note_source
@@ -29,10 +30,10 @@ _NEVER_BESIDE = (*sys.stdlib_module_names, "capstan")
 """A user's queue.py must not hide the library's."""
 
 
-def file_beside(folder: Path, module: str) -> Path | None:
+def file_beside(folder: Path, module: str, kept: Files = NO_FILES) -> Path | None:
     """Returns the user's file that an `import` of this name means, if it lies in the folder."""
     path = folder / f"{module}.py"
-    return path if module not in _NEVER_BESIDE and memory_folders.is_file(path) else None
+    return path if module not in _NEVER_BESIDE and memory_folders.is_file(path, kept) else None
 
 
 @lru_cache(maxsize=64)
@@ -44,11 +45,15 @@ def _compiled(file: str, source: bytes, check: Callable[[ast.Module, str], None]
 
 
 class Program(UserModules):
-    """The user's file, with the modules beside it that it imports. `write` gets what it prints and logs."""
+    """The user's file, with the modules beside it that it imports. `write` gets what it prints and logs.
 
-    def __init__(self, file: str, guard: Guard, write: Callable[[str], None], now: Callable[[], float]) -> None:
+    The `kept` files count in place of those on the disk."""
+
+    def __init__(
+        self, file: str, guard: Guard, write: Callable[[str], None], now: Callable[[], float], kept: Files = NO_FILES
+    ) -> None:
         super().__init__("capstan_own_", {GUARD: guard, "print": self._print, "input": _refuse_input})
-        self._path = Path(file)
+        self._path, self._kept = Path(file), kept
         self._folder = memory_folders.mounted_at(self._path.parent)
         if self._folder is not None:
             guard.on_message = self._folder.count_message
@@ -84,7 +89,7 @@ class Program(UserModules):
 
     def function_in_file(self, name: str, form: str) -> Any:
         """Executes the file, and returns its function. `form` is the first line of such a one. Raises UsageError."""
-        if not memory_folders.is_file(self._path):
+        if not memory_folders.is_file(self._path, self._kept):
             raise UsageError("there is no such file", place=str(self._path), remedy="name it as FILE.py:FUNCTION")
         try:
             module = self.load(self._path.stem)
@@ -101,12 +106,12 @@ class Program(UserModules):
         return function
 
     def _has(self, name: str) -> bool:
-        return file_beside(self._path.parent, name) is not None
+        return file_beside(self._path.parent, name, self._kept) is not None
 
     def _code_of(self, name: str) -> CodeType:
         path = self._path.with_name(f"{name}.py")
         file = str(path) if self._folder is None else self._folder.prefix + path.name
-        source = self._texts[file] = memory_folders.read_bytes(path)
+        source = self._texts[file] = memory_folders.read_bytes(path, self._kept)
         note_source(file, source)
         self._sources[file] = [line.decode(errors="replace") for line in source.splitlines()]
         return _compiled(file, source, self._folder and self._folder.check_source)

@@ -8,21 +8,22 @@ from pathlib import Path
 
 from cluster._base import memory_folders
 from cluster._base.forbidden_calls import FORBIDDEN
+from cluster._base.inputs import NO_FILES, Files
 from cluster._own_hosts.loading import file_beside
 from cluster._own_hosts.mistakes import place_at
 
 
-def unrepeatable_uses(files: Iterable[str]) -> tuple[str, ...]:
+def unrepeatable_uses(files: Iterable[str], kept: Files = NO_FILES) -> tuple[str, ...]:
     """Returns a sentence for the first call of each such function, in the files and the modules beside them."""
     found: dict[str, str] = {}
     paths = list(dict.fromkeys(map(Path, files)))
     for path in paths:
         try:
-            modules, uses = _read(memory_folders.read_bytes(path))
+            modules, uses = _read(memory_folders.read_bytes(path, kept))
         except OSError, SyntaxError, ValueError:
             continue  # loading the file reports that
         for module in modules:
-            beside = file_beside(path.parent, module.partition(".")[0])
+            beside = file_beside(path.parent, module.partition(".")[0], kept)
             if beside is not None and beside not in paths:
                 paths.append(beside)
         for line, function, remedy in uses:

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster._base.errors import OwnCodeError
+from cluster._base.inputs import NO_FILES, Files
 from cluster._own_hosts import watchdog
 from cluster._own_hosts.guard import Guard
 from cluster._own_hosts.loading import Program
@@ -37,13 +38,15 @@ _HOLDS = Answer(True)
 class Rule:
     """One execution of the rule's file. `write` gets what it prints."""
 
-    def __init__(self, file: str, name: str, write: Callable[[str], None], now: Callable[[], float]) -> None:
+    def __init__(
+        self, file: str, name: str, write: Callable[[str], None], now: Callable[[], float], kept: Files = NO_FILES
+    ) -> None:
         """Raises UsageError if the file has a mistake, or if the function is no rule."""
         self.asked = 0
         self._failure: BaseException | None = None
         # To the guard each question is a moment of its own, so only the rounds within one count as an endless loop.
         self.guard = Guard(lambda: self.asked, self._fail)
-        self._program = Program(file, self.guard, write, now)
+        self._program = Program(file, self.guard, write, now, kept)
         self._function = watchdog.load(lambda: self._program.function_in_file(name, "def {}(states):"), self.guard)
         code = self._function.__code__
         self._place = place_at(code.co_filename, code.co_firstlineno)

@@ -6,7 +6,7 @@ external addresses, traffic policies, hints and terminating endpoints. The balan
 
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -35,10 +35,11 @@ Shown = dict[str, dict[str, Any]]
 class Config:
     folders: Mapping[str, str]
     config: component.Config
+    kept: Mapping[str, str] = field(default_factory=dict)
 
 
 async def run(host: Host, config: Config) -> None:
-    seams = Seams(host, config.folders)
+    seams = Seams(host, config.folders, config.kept)
     await seams.run(component.serve(host, config.config, partial(_proxy, seams, host, config.config)))
 
 

@@ -133,7 +133,12 @@ def test_the_secrets_of_manifests_that_a_scenario_only_names_are_masked(tmp_path
     capstan.run(text, world="sim", out="out")
     assert capsys.readouterr().err.count("may hold the values of Secrets") == 1
     command("report", "out", status=0)
-    assert files_with_values(Path("out")) == {"scenario.yaml", "events.msgpack", "secrets.json"}
+    assert files_with_values(Path("out")) == {
+        "scenario.yaml",
+        "scenario-files.msgpack",
+        "events.msgpack",
+        "secrets.json",
+    }
     assert Path("out", "secrets.json").stat().st_mode & 0o777 == 0o600
 
 

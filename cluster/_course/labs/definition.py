@@ -17,6 +17,7 @@ from typing import Any
 from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
+from cluster._base.inputs import Inputs
 from cluster._base.program import program
 from cluster._course.labs import sealed
 from cluster._course.labs.mappings import build as build
@@ -60,6 +61,16 @@ class WrongSolution:
     search: bool = False
 
 
+@dataclass(slots=True)
+class Kept:
+    """What has been read from a lab's folder. Its copies share it, so a whole class is graded by the same files."""
+
+    parts: dict[str, dict[str, dict[str, str]]] = field(default_factory=dict)
+    """The files of "skeleton" and "reference" by their variant, which is "" for the common ones."""
+    inputs: Inputs = field(default_factory=Inputs)
+    """The files that the scenarios of its trials name."""
+
+
 @dataclass(frozen=True)
 class Lab:
     """docs/reference/labs.md explains the fields."""
@@ -84,6 +95,7 @@ class Lab:
     rubric: str = POINTS
     scenarios: ScenarioTrials | None = None
     """The trials, if they are scenarios."""
+    kept: Kept = field(default_factory=Kept, compare=False, repr=False)
 
     @property
     def hidden_points(self) -> int:
@@ -116,7 +128,8 @@ class Lab:
     @property
     def has_reference(self) -> bool:
         """Whether its solution can be read, which it cannot in a students' package."""
-        return (self.folder / "reference").is_dir()
+        has_read_it = self.scenarios is not None and "reference" in self.kept.parts
+        return has_read_it or (self.folder / "reference").is_dir()
 
     @cached_property
     def wrong(self) -> dict[str, WrongSolution]:
@@ -157,12 +170,23 @@ class Lab:
 
     def _stored(self, part: str, parameters: Mapping[str, Any]) -> dict[str, str]:
         files = self._base.files(part, parameters) if self._base else {}
-        is_sealed = part == "reference" and (self.folder / sealed.FILE).is_file()
-        files |= sealed.unseal(self.folder / sealed.FILE) if is_sealed else read_files(self.folder / part)
-        for name, value in parameters.items():
-            if name in self.parameters and value and (variant := self.folder / part / str(value)).is_dir():
-                files |= read_files(variant)
+        if part not in self.kept.parts:
+            self.kept.parts[part] = self._read_part(part)
+        for variant in ("", *(str(value) for name, value in parameters.items() if name in self.parameters and value)):
+            files |= self.kept.parts[part].get(variant, {})
         return {file: with_constants(text, parameters) for file, text in files.items()}
+
+    def _read_part(self, part: str) -> dict[str, dict[str, str]]:
+        """Reads all variants at once, since only the last student of a class may have one of them."""
+        folder = self.folder / part
+        is_sealed = part == "reference" and (self.folder / sealed.FILE).is_file()
+        found = {"": sealed.unseal(self.folder / sealed.FILE) if is_sealed else read_files(folder)}
+        variants = {str(value) for choices in self.parameters.values() for value in choices if value}
+        found |= {name: read_files(folder / name) for name in variants if (folder / name).is_dir()}
+        for name in found[""] if self.scenarios else ():
+            if name.endswith(".yaml"):  # a parameter may choose it as a manifest
+                self.kept.inputs.document(folder / name, MAX_BYTES)
+        return found
 
     @cached_property
     def _base(self) -> Lab | None:
@@ -231,7 +255,7 @@ def load_lab(folder: Path) -> Lab:
     scenarios = None
     if scenario_fields.has_scenarios(stated):
         scenarios, stated = scenario_fields.read_trials(stated, place)
-    lab = build(Lab, stated, place, folder=folder.resolve(), scenarios=scenarios)
+    lab = build(Lab, stated, place, folder=folder.resolve(), scenarios=scenarios, kept=Kept())
     for name, data in lab.checks.items():
         lab.checks[name] = build(Check, data if isinstance(data, dict) else {"points": data}, f"{place}: {name}")
     for holds, problem in (

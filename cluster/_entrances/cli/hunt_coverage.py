@@ -15,14 +15,14 @@ _MOST_LISTED = 12
 
 
 def coverage_data(hunt: AimedHunt, scenario: Scenario) -> dict[str, Any]:
-    planner = hunt.planner
+    planner, files = hunt.planner, [hosts.file for hosts in added_hosts_of(scenario).values()]
     return {
         "runs": planner.runs,
         "states": len(planner.corpus),
         "lastNewState": planner.last_news,
         "struck": sorted(set(map(str, planner.struck))),
         "neverStruck": planner.unstruck(),
-        "neverReached": unreached((hosts.file for hosts in added_hosts_of(scenario).values()), planner.labels),
+        "neverReached": unreached(files, planner.labels, scenario.inputs.program_files()),
         "leftOut": left_out(planner.assumptions),
         "falseAlarms": hunt.false_alarms,
     }

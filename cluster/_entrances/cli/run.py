@@ -51,6 +51,7 @@ from cluster._experiments.scenario.components import (
     with_pod_network,
 )
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.program_files import at_start
 from cluster._experiments.scenario.upstream import programs_of
 from cluster._library.connection.session import STATE
 from cluster._library.connection.session import folder as cluster_folder
@@ -69,7 +70,7 @@ _OF_SWEEPS = ("vary", "measures", "plot", "log", "unit", "x_title", "y_title", "
 _WHY_DIFFERENT = {
     "earlier": "it was recorded by an earlier release of Capstan, and a seed repeats a run only within one version",
     "another": "it was recorded by another version of Capstan, and a seed repeats a run only within one version",
-    "this": "this version of Capstan recorded it: its scenario or manifests have changed, or the run is not repeatable",
+    "this": "this version of Capstan recorded it: its folder has been changed, or the run is not repeatable",
 }
 
 
@@ -281,7 +282,7 @@ def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, 
         notes.append(f"this run has {changed.shape.masters} masters, {instead}")
     for note in notes:
         print(printable(f"note: {note.strip()}"), file=sys.stderr)
-    return with_own_images(changed), (*words, *(word for lab in labs for word in ("--lab", Path(lab))))
+    return at_start(with_own_images(changed)), (*words, *(word for lab in labs for word in ("--lab", Path(lab))))
 
 
 @contextmanager

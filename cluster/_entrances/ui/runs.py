@@ -29,7 +29,7 @@ from cluster._entrances.ui.replay import history_of
 from cluster._entrances.ui.survival import TITLE, read_answer
 from cluster._entrances.ui.why import Question
 from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution import run_directory
+from cluster._experiments.execution import recorded_files, run_directory
 from cluster._experiments.execution.workloads.registry import WORKLOADS
 from cluster._experiments.history.secret_values import mode_for
 from cluster._experiments.report.compare import compare
@@ -224,8 +224,7 @@ class Runs:
     async def branch(self, id: str, time: float, entry: Mapping[str, Any]) -> Job:
         parent = self.finished(id)
         run, _ = await asyncio.to_thread(run_directory.load, parent.folder)
-        file = Path(run_directory.scenario_path(parent.folder) or parent.folder / run_directory.SCENARIO)
-        scenario = parent.scenario or files.parse(run.scenario, str(file), file.parent)
+        scenario = parent.scenario or recorded_files.scenario_in(parent.folder, run.scenario)
         text = writer.dump(branch(scenario, run, time, read_click(entry, scenario.shape)))
         return await self.start(text, "sim", run.meta.seed, parent=parent)
 

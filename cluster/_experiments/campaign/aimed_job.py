@@ -3,9 +3,8 @@
 import math
 import pickle
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
-from pathlib import Path
 from typing import Any
 
 from cluster._base.units import parse_duration
@@ -22,7 +21,6 @@ from cluster._experiments.hunt.drawing import SAMPLES, draw_in_theme
 from cluster._experiments.hunt.realizing import realize
 from cluster._experiments.report.walkthrough.selection import select
 from cluster._experiments.report.walkthrough.steps import Steps
-from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.search.assumptions import Assumptions, assumptions_of, own_themes
 from cluster._experiments.search.attempts import Attempt, Trace
@@ -38,7 +36,7 @@ _WAITS = 4
 
 def task_of(job: Job, number: int, attempt: Attempt) -> Task:
     """An aimed hunt runs only in the worker processes of this machine, so its values travel pickled."""
-    return Task(number, variant={**job.arguments, _ATTEMPT: pickle.dumps(attempt)})
+    return Task(number, variant=job.variant({_ATTEMPT: pickle.dumps(attempt)}))
 
 
 def is_attempt(task: Task) -> bool:
@@ -54,7 +52,7 @@ def trace_of(result: Result) -> Trace | None:
 def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
     if _ATTEMPT not in arguments:
         return scenario_job.prepare(arguments)
-    scenario, assumptions = _read(arguments["text"], arguments["place"], arguments["folder"], tuple(arguments["own"]))
+    scenario, assumptions = _read(_Source({name: value for name, value in arguments.items() if name != _ATTEMPT}))
 
     def runs(number: int, records: bool) -> tuple[Result, Sequence[Record]]:
         result, trace = make_attempt(scenario, assumptions, pickle.loads(arguments[_ATTEMPT]))
@@ -63,9 +61,16 @@ def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
     return runs
 
 
+@dataclass(frozen=True, slots=True)
+class _Source:
+    """Lets a cache compare the arguments, which have no hash. A worker's files are the same object each time."""
+
+    arguments: Mapping[str, Any] = field(hash=False)
+
+
 @lru_cache(maxsize=1)
-def _read(text: str, place: str, folder: str, own_images: tuple[str, ...]) -> tuple[Scenario, Assumptions]:
-    scenario = replace(files.parse(text, place, Path(folder)), own_images=own_images)
+def _read(source: _Source) -> tuple[Scenario, Assumptions]:
+    scenario = scenario_job.scenario_of(source.arguments)
     return without_nemesis(scenario), assumptions_of(scenario)
 
 

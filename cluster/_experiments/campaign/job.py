@@ -19,6 +19,8 @@ from cluster._world.journal import Record
 
 SeedFunction = Callable[[int, bool], tuple[Result, Sequence[Record]]]
 A_BUG = "a bug at"
+FILES = "files"
+"""The argument with the user's files (`Inputs.to_data`). It may be large, so a variant gets that of its job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +33,10 @@ class Job:
         module, _, name = self.target.partition(":")
         runs: SeedFunction = getattr(importlib.import_module(module), name)(self.arguments)
         return runs
+
+    def variant(self, more: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns the variant of a task that has these further arguments."""
+        return {**{name: value for name, value in self.arguments.items() if name != FILES}, **more}
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +73,8 @@ class TaskRunner:
             return run_task(self._runs, task, self._worker)
         try:
             if self._variant is None or self._variant[0] != task.variant:
-                self._variant = task.variant, Job(self._job.target, task.variant).prepare()
+                files = {FILES: self._job.arguments[FILES]} if FILES in self._job.arguments else {}
+                self._variant = task.variant, Job(self._job.target, {**files, **task.variant}).prepare()
             return run_task(self._variant[1], task, self._worker)
         except UsageError as error:
             return TaskResult(task, unknown(task.seed, str(error), self._worker))

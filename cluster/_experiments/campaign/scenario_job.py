@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._base.inputs import Inputs, from_data
 from cluster._experiments.campaign.coverage import states_of
-from cluster._experiments.campaign.job import Job, SeedFunction
+from cluster._experiments.campaign.job import FILES, Job, SeedFunction
 from cluster._experiments.campaign.marks import parts_of
 from cluster._experiments.campaign.result import Result, unknown
 from cluster._experiments.checkers.checker import Verdict
@@ -30,17 +31,29 @@ _ASKED = {"await": "await ", "steady": "steady state: ", "steady again": "steady
 """The words before a condition, by its role."""
 
 
-def job(text: str, place: str, folder: str, schedule: str = "", *, own_images: Sequence[str] = ()) -> Job:
-    """A scenario's text, the name of its file, and the folder where its manifests are, on every machine that runs
-    it."""
+def job(
+    text: str,
+    place: str,
+    folder: str,
+    schedule: str = "",
+    *,
+    own_images: Sequence[str] = (),
+    inputs: Inputs | None = None,
+) -> Job:
+    """Takes a scenario's text, the name of its file, and the folder where its paths begin. Without `inputs` each
+    worker reads the files there."""
     arguments = {"text": text, "place": place, "folder": folder, "schedule": schedule, "own": list(own_images)}
-    return Job(TARGET, arguments)
+    return Job(TARGET, {**arguments, FILES: inputs and inputs.to_data()})
+
+
+def scenario_of(arguments: Mapping[str, Any]) -> Scenario:
+    inputs = from_data(arguments.get(FILES))
+    scenario = files.parse(arguments["text"], arguments["place"], Path(arguments["folder"]), inputs=inputs)
+    return replace(scenario, own_images=tuple(arguments.get("own", ())))
 
 
 def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
-    scenario = files.parse(arguments["text"], arguments["place"], Path(arguments["folder"]))
-    scenario = replace(scenario, own_images=tuple(arguments.get("own", ())))
-    schedule = arguments["schedule"]
+    scenario, schedule = scenario_of(arguments), arguments["schedule"]
 
     def runs(seed: int, records: bool) -> tuple[Result, Sequence[Record]]:
         try:

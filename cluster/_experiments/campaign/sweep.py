@@ -4,10 +4,11 @@ from collections.abc import Callable, Mapping
 from contextlib import closing
 from itertools import islice
 
+from cluster._base.inputs import joined
 from cluster._experiments.campaign import scenario_job
 from cluster._experiments.campaign.campaign import STEP
 from cluster._experiments.campaign.driver import open_executor
-from cluster._experiments.campaign.job import Task, TaskResult
+from cluster._experiments.campaign.job import FILES, Job, Task, TaskResult
 from cluster._experiments.campaign.result import Result, unknown
 from cluster._experiments.scenario.model import Scenario
 
@@ -33,7 +34,9 @@ def simulate_each(
         scenario_job.job(each.text, name, each.folder, schedule, own_images=each.own_images)
         for name, each in files.items()
     ]
-    variants = [{**job.arguments, "index": index} for index, job in enumerate(jobs)]
+    variants = [job.variant({"index": index}) for index, job in enumerate(jobs)]
+    inputs = joined(each.inputs for each in files.values())
+    first = Job(jobs[0].target, {**variants[0], FILES: inputs.to_data()})
     left = sum(not is_done(index, seed) for index in range(len(variants)) for seed in seeds)
     if not left:
         return
@@ -43,7 +46,7 @@ def simulate_each(
         for seed in seeds
         if not is_done(index, seed)
     )
-    executor, size = open_executor(jobs[0], min(workers, left), dask)
+    executor, size = open_executor(first, min(workers, left), dask)
     with closing(executor):
         executor.put(islice(tasks, AHEAD * size))
         while left:

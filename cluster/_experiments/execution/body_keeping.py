@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.history.bodies import KeptBodies
+from cluster._experiments.scenario.own_programs import rules_of
 from cluster._world.interface import World
 from cluster._world.journal import Record
 from cluster._world.sim import SimWorld
@@ -16,7 +17,7 @@ def keeper_for(context: RunContext) -> KeptBodies | None:
         return None
     spec, has_generator = context.spec, any(workload.generator for workload in context.scenario.workloads)
     is_in_running_cluster = context.environment.spec is not None
-    if spec.added or spec.replace or has_generator or is_in_running_cluster:
+    if spec.added or spec.replace or has_generator or rules_of(context.scenario) or is_in_running_cluster:
         return KeptBodies(frozenset(spec.added))
     return None
 

@@ -91,7 +91,7 @@ def _check_own_files(scenario: Scenario, *, hosts: bool, rules: bool) -> None:
     if hosts and scenario.shape.add:
         from cluster._own_hosts.component import check_files  # few runs need this import
 
-        check_files(added_hosts_of(scenario))
+        check_files(added_hosts_of(scenario), scenario.inputs)
     if rules and rules_of(scenario):
         from cluster._experiments.execution.rule_watch import check_rules  # a slow import that few runs need
 
@@ -104,7 +104,8 @@ def unrepeatable(scenario: Scenario) -> tuple[str, ...]:
         return ()
     from cluster._own_hosts.repeatability import unrepeatable_uses  # few runs need this import
 
-    return unrepeatable_uses(hosts.file for hosts in added_hosts_of(scenario).values())
+    files = [hosts.file for hosts in added_hosts_of(scenario).values()]
+    return unrepeatable_uses(files, scenario.inputs.program_files())
 
 
 def _check_simulated(scenario: Scenario) -> None:
@@ -385,7 +386,7 @@ async def install_charts(context: RunContext) -> None:
         assert context.environment.folders is not None  # the simulator refuses charts
         context.log.add_timeline_event(f"helm installs {chart.chart} as {chart.namespace}/{chart.release}", chart.place)
         kubeconfig = Path(context.environment.folders.pki).parent / "kubeconfig"
-        for warning in await helm.install(chart, context.scenario.folder, kubeconfig):
+        for warning in await helm.install(chart, context.scenario.folder, kubeconfig, context.scenario.inputs):
             context.log.add_timeline_event(f"warning: {chart.chart}: {warning}", chart.place)
 
 

@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING, Any, Protocol
 from cluster._base import timers
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB, in_world, seen_from
-from cluster._base.config import OWN_KEY_SPACE, PROFILES, WORKER_CAPACITY, ClusterSpec, Etcd, default_pack
+from cluster._base.config import OWN_KEY_SPACE, PROFILES, WORKER_CAPACITY, ClusterSpec, Etcd, default_pack, labs_in
 from cluster._base.errors import UsageError
+from cluster._base.inputs import as_texts
 from cluster._experiments.execution.cordons import OwnCordons, SharedCordons
 from cluster._experiments.execution.custody import Custody
 from cluster._experiments.execution.recordings import Recording
@@ -119,6 +120,8 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
         raise UsageError(f"unknown profile {shape.profile!r}", place=scenario.place, remedy=remedy)
     pack = default_pack(shape.workers) if shape.pack is None else shape.pack
     timing = timers.of_cluster(PROFILES[shape.profile], shape.timers, shape.workers)
+    added = added_hosts_of(scenario)
+    code = (*(hosts.file for hosts in added.values()), *labs_in(shape.replace).values())
     try:
         return ClusterSpec(
             masters=0 if shape.only == "hosts" else shape.masters,
@@ -140,7 +143,8 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             federation=federation_of(shape),
             track_volumes=environment.name == "proc" and _tracks_volumes(scenario),
             pod_network=shape.pod_network or LOOPBACK,
-            added=added_hosts_of(scenario),
+            added=added,
+            kept_code={name: as_texts(files) for name in code if (files := scenario.inputs.program(name))},
             master_nodes=shape.master_nodes,
             kubelet=shape.kubelet,
             store_alone=shape.only == "store",

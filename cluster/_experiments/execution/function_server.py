@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from typing import IO
 
+from cluster._base.inputs import NO_FILES, Files, as_texts, place_of
 from cluster._experiments.execution import user_function
 
 _PIPE_SIZE = 4096
@@ -80,10 +81,19 @@ class FunctionCall:
     `ending` becomes readable when the function has ended. `close` kills it together with its process group.
     `requests` becomes readable when it asks for one of the `tables`."""
 
-    def __init__(self, function: str, folder: str, given: bytes, file: IO[bytes], tables: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        function: str,
+        folder: str,
+        given: bytes,
+        file: IO[bytes],
+        tables: Sequence[str] = (),
+        kept: Files = NO_FILES,
+    ) -> None:
         folder, env = os.path.abspath(folder), environment()
         name, _, called = function.rpartition(":")
         question = {"file": name, "function": called, "folder": folder, "env": env, "tables": tables}
+        question |= {"path": place_of(os.path.join(folder, name)), "kept": as_texts(kept)}
         file.write(json.dumps(question).encode() + b"\n")
         file.write(given)
         file.flush()
@@ -99,7 +109,11 @@ class FunctionCall:
             self.stderr, errors = _pipe(ours, theirs)
             if hasattr(fcntl, "F_SETPIPE_SZ"):
                 fcntl.fcntl(output, fcntl.F_SETPIPE_SZ, _PIPE_SIZE)
-            _SERVER.ask(folder, env, [file.fileno(), output, errors, leash.fileno(), asker.fileno()])
+            _SERVER.ask(
+                "/" if kept and not os.path.isdir(folder) else folder,
+                env,
+                [file.fileno(), output, errors, leash.fileno(), asker.fileno()],
+            )
             ours.callback(self._kill)
             self.close = ours.pop_all().close
 

@@ -6,10 +6,14 @@ import math
 import os
 import re
 import shutil
+import tempfile
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.inputs import Inputs, place_of
+from cluster._experiments.execution.kept_command import write_copies
 from cluster._experiments.scenario.model import Chart, Scenario
 
 _MARGIN = 30.0
@@ -28,7 +32,7 @@ def refuse_impossible(scenario: Scenario) -> None:
             raise UsageError("a chart needs helm, which is not on the PATH", place=chart.place, remedy=remedy)
         is_local = chart.chart.startswith((".", "/")) or "/" not in chart.chart  # REPOSITORY/NAME has one
         for name in (*[chart.chart] * is_local, *chart.files):
-            if not (folder / name).exists():
+            if not scenario.inputs.program(folder / name) and not (folder / name).exists():
                 remedy = f"a path from the scenario's folder, {folder}"
                 raise UsageError(f"there is no file or folder {name!r}", place=chart.place, remedy=remedy)
 
@@ -49,10 +53,32 @@ def _environment(kubeconfig: Path) -> dict[str, str]:
     return env | {"KUBECONFIG": str(kubeconfig.absolute())}
 
 
-async def install(chart: Chart, folder: str, kubeconfig: Path) -> list[str]:
+async def install(chart: Chart, folder: str, kubeconfig: Path, inputs: Inputs | None = None) -> list[str]:
     """Returns the apiserver's warnings about ignored annotations and labels of capstan.dev.
 
     Raises StatusError with helm's own words if it fails, and TimeoutError if it does not end."""
+    with tempfile.TemporaryDirectory(prefix="capstan-") as root:
+
+        def copy_of(name: str) -> str:
+            files = inputs.program(Path(folder, name)) if inputs else {}
+            write_copies(files, root)
+            return root + place_of(Path(folder, name)) if files else name
+
+        copied = replace(chart, chart=copy_of(chart.chart), files=tuple(map(copy_of, chart.files)))
+        status, log = await _run(copied, _existing(folder, root), kubeconfig)
+    log = log.replace(root, "")
+    if status:
+        said = " ".join(log[-_MOST_SAID:].split())
+        raise StatusError("BadRequest", f"{chart.place}: helm could not install {chart.release}: {said}")
+    return warnings_in(log)
+
+
+def _existing(folder: str, otherwise: str) -> str:
+    return folder if os.path.isdir(folder or ".") else otherwise
+
+
+async def _run(chart: Chart, folder: str, kubeconfig: Path) -> tuple[int | None, str]:
+    """Returns helm's exit status and its log."""
     pipe, env = asyncio.subprocess.PIPE, _environment(kubeconfig)
     helm = await asyncio.create_subprocess_exec(
         *command(chart), stdin=pipe, stdout=asyncio.subprocess.DEVNULL, stderr=pipe, cwd=folder or None, env=env
@@ -66,10 +92,7 @@ async def install(chart: Chart, folder: str, kubeconfig: Path) -> list[str]:
         with suppress(ProcessLookupError):
             helm.kill()
         await helm.wait()
-    if helm.returncode:
-        said = " ".join(errors.decode(errors="replace")[-_MOST_SAID:].split())
-        raise StatusError("BadRequest", f"{chart.place}: helm could not install {chart.release}: {said}")
-    return warnings_in(errors.decode(errors="replace"))
+    return helm.returncode, errors.decode(errors="replace")
 
 
 def warnings_in(log: str) -> list[str]:

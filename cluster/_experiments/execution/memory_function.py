@@ -46,7 +46,7 @@ class MemoryFunction(UserProgram):
         self._program = Program(str(Path(folder, file)), guard, lambda text: None, float)
         self._items = self._items_for(_input(partial(files.input_of, program), given, tables))
         self._chance = random.Random(given["seed"]).getstate()
-        self.close = lambda: None
+        self._end = lambda: None
 
     def _items_for(self, given: Any) -> Iterator[Any]:
         result = self._program.function_in_file(self._function, "def {}(run):")(given)

@@ -44,7 +44,7 @@ MAX_REASON = 1000
 def refuse_impossible(scenario: Scenario) -> None:
     """Raises UsageError if a check or a generator is absent, or a check asks for objects that no run records."""
     for place, program in programs(scenario):
-        if why := absence(program, scenario.folder):
+        if why := absence(program, scenario.folder, scenario.inputs):
             raise UsageError(why, place=place, remedy="a path from the scenario's folder, such as ./check")
     for check in checks_of(scenario):
         for kind in (kind for kind in _options(check)["objects"] if kind not in KINDS):
@@ -88,7 +88,7 @@ def with_answers(run: Run, scenario: Scenario, secrets: Secrets | None = None) -
             if options["messages"]:
                 given["messages"] = _messages(run, options)
                 row["lookedAt"] += len(given["messages"])
-            row["answer"] = _ask(options, scenario.folder, given, tables)
+            row["answer"] = _ask(options, scenario, given, tables)
         except ProgramError as error:
             row["problem"] = f"the check at {check.place} gave no verdict: {error}"
         if tables.counts:
@@ -104,9 +104,9 @@ def _options(check: CheckSpec) -> dict[str, Any]:
     return resolve({**own_check.OPTIONS, "cluster": clusters.OPTION}, check.options, check.place)
 
 
-def _ask(options: Mapping[str, Any], folder: str, given: Mapping[str, Any], tables: _Tables) -> dict[str, Any]:
+def _ask(options: Mapping[str, Any], scenario: Scenario, given: Mapping[str, Any], tables: _Tables) -> dict[str, Any]:
     makers = {name: partial(tables.rows, name) for name in own_check.TABLES}
-    with closing(start_program(options["run"], folder, given, makers)) as program:
+    with closing(start_program(options["run"], scenario, given, makers)) as program:
         lines = program.all_lines(options["within"], 1)
     if not lines:
         raise ProgramError("it ended without writing an answer to its standard output")

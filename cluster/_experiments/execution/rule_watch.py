@@ -75,22 +75,24 @@ class _Watched:
         self.row["broken"] = {"reason": printable(" ".join(self.denial.reason.split())[:_LONGEST_REASON]), **place}
 
 
-def _load(check: CheckSpec, folder: str, write: Callable[[str], None], now: Callable[[], float]) -> _Watched:
+def _load(check: CheckSpec, scenario: Scenario, write: Callable[[str], None], now: Callable[[], float]) -> _Watched:
     options = resolve({**state_rules.CHECKS[check.check].options, "cluster": clusters.OPTION}, check.options, "")
     file, _, function = options["run"].rpartition(":")
+    folder = scenario.folder
     path = Path(folder, file).absolute()
-    if not memory_folders.is_file(path):
+    kept = scenario.inputs.program(path)
+    if not memory_folders.is_file(path, kept):
         remedy = "give its path from the scenario's folder"
         raise UsageError(f"there is no file {file} in {folder or '.'}", place=check.place, remedy=remedy)
     name = rule_name(options)
-    rule = Rule(str(path), function, lambda text: write(f"{name}: {text}"), now)
+    rule = Rule(str(path), function, lambda text: write(f"{name}: {text}"), now, kept)
     return _Watched(check.check, options, rule, {"check": check.check, "name": name})
 
 
 def check_rules(scenario: Scenario) -> None:
     """Executes the files of the rules without a run. Raises UsageError for a mistake."""
     for check in rules_of(scenario):
-        _load(check, scenario.folder, lambda text: None, float)
+        _load(check, scenario, lambda text: None, float)
 
 
 class RuleWatch:
@@ -100,7 +102,7 @@ class RuleWatch:
         self._context, self._began, self._log = context, began, context.log
         self._lines = 0
         scenario = context.scenario
-        self._rules = [_load(check, scenario.folder, self._print, self._log.now) for check in rules_of(scenario)]
+        self._rules = [_load(check, scenario, self._print, self._log.now) for check in rules_of(scenario)]
         self._invariants = [each for each in self._rules if each.check == INVARIANT]
         self._awaited: list[_Watched] = []
         """The rules of `eventually` that are being waited for."""

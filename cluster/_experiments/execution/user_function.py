@@ -30,6 +30,7 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache, lru_cache, partial
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import CodeType
 from typing import Any, NoReturn
 
@@ -75,22 +76,49 @@ def _compiled(source: bytes, path: str) -> CodeType:
     return compile(source, path, "exec", dont_inherit=True)
 
 
-def _code_of(path: str) -> CodeType:
+def _code_of(path: str, kept: dict[str, str]) -> CodeType:
+    if path in kept:
+        return _compiled(kept[path].encode("latin-1"), path)
     with open(path, "rb") as file:
         return _compiled(file.read(), path)
 
 
-def _call(file: str, name: str, given: Any) -> None:
+class _KeptLoader(SourceFileLoader):
+    def __init__(self, name: str, file: str, kept: dict[str, str]) -> None:
+        super().__init__(name, file)
+        self._kept = kept
+
+    def get_code(self, fullname: str) -> CodeType:
+        return _code_of(self.path, self._kept)
+
+
+class _KeptModules:
+    """Finds the user's modules in the texts that they had at the start of the command."""
+
+    def __init__(self, kept: dict[str, str]) -> None:
+        self._kept = kept
+
+    def find_spec(self, name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:
+        last = name.rpartition(".")[2]
+        for folder in sys.path[:1] if path is None else path:
+            for file in (os.path.join(folder, last, "__init__.py"), os.path.join(folder, f"{last}.py")):
+                if file in self._kept:
+                    loader: Any = _KeptLoader(name, file, self._kept)
+                    return importlib.util.spec_from_file_location(name, file, loader=loader)
+        return None
+
+
+def _call(file: str, path: str, name: str, given: Any, kept: dict[str, str]) -> None:
     lines = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # a `print` in the function is no answer
     sys.stdout = sys.stderr
     random.seed(given["seed"])
-    path = os.path.abspath(file)
     sys.path.insert(0, os.path.dirname(path))
+    sys.meta_path.insert(sys.meta_path.index(PathFinder), _KeptModules(kept))
     spec = importlib.util.spec_from_file_location("capstan_user_module", path)
     assert spec is not None
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
-    exec(_code_of(path), vars(module))
+    exec(_code_of(path, kept), vars(module))
     if not callable(function := getattr(module, name, None)):
         raise SystemExit(f"{file} has no function {name}")
     result = function(given)
@@ -101,16 +129,15 @@ def _call(file: str, name: str, given: Any) -> None:
 
 def _as_caller(question: dict[str, Any], given: bytes, preloaded: Sequence[str], tables: int) -> None:
     """Exits with one line that names the place in the user's file, if the function raises."""
-    file = question["file"]
-    path = os.path.join(question["folder"], file)
+    file, path, kept = question["file"], question["path"], question["kept"]
     try:
-        os.chdir(question["folder"])
-        path = os.path.abspath(file)
+        if not kept or os.path.isdir(question["folder"]):
+            os.chdir(question["folder"])
         if os.environ != question["env"]:
             os.environ.clear()
             os.environ.update(question["env"])
         _forget_if_shadowed(preloaded, os.path.dirname(path))
-        _call(file, question["function"], _with_tables(json.loads(given), question["tables"], tables))
+        _call(file, path, question["function"], _with_tables(json.loads(given), question["tables"], tables), kept)
     except Exception as error:
         frames = [each for each in traceback.extract_tb(error.__traceback__) if os.path.abspath(each.filename) == path]
         place = f"{file}:{frames[-1].lineno}" if frames else file
@@ -216,7 +243,7 @@ def main() -> None:
             file.seek(0)
             question, given = json.loads(file.readline()), file.read()
         with suppress(Exception):  # the caller meets it again, and reports it
-            _code_of(os.path.abspath(os.path.join(question["folder"], question["file"])))
+            _code_of(question["path"], question["kept"])
         gc.freeze()  # or else a collection in the caller would visit, and so copy, every page
         *others, tables = descriptors
         is_caller = _fork_twice(*others)

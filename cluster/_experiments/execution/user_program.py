@@ -13,14 +13,17 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import IO, Any
 
 from cluster._base import memory_folders
+from cluster._base.inputs import Inputs
 from cluster._base.spreadsheet import Row
 from cluster._experiments.execution.function_server import FunctionCall, environment
+from cluster._experiments.execution.kept_command import KeptCommand
 from cluster._experiments.execution.workloads.own_protocol import MAX_LINE, describe_line, one_line
 from cluster._experiments.scenario.model import Program
 
@@ -45,12 +48,16 @@ def with_interpreter(command: Sequence[str], folder: str) -> list[str]:
     return [sys.executable, *command] if is_script else list(command)
 
 
-def absence(program: Program, folder: str) -> str:
+def absence(program: Program, folder: str, inputs: Inputs) -> str:
     """Returns why the program cannot be found, or ""."""
+    file = program.rpartition(":")[0] if isinstance(program, str) else program[0]
+    if file.endswith(".py") and inputs.program(Path(folder, file)):
+        return ""
     if isinstance(program, str):
-        file = program.rpartition(":")[0]
         return "" if memory_folders.is_file(Path(folder, file)) else f"there is no file {file} in {folder or '.'}"
     name = with_interpreter(program, folder)[0]
+    if not os.path.exists(path := os.path.join(folder, name)) and inputs.program(path):
+        return ""
     return "" if shutil.which(os.path.join(folder, name) if "/" in name else name) else f"there is no program {name}"
 
 
@@ -78,26 +85,42 @@ def _write_list(rows: Iterable[Row], file: IO[bytes]) -> None:
 class UserProgram:
     """A running program. Its methods raise ProgramError, and `close` ends it together with its process group."""
 
-    def __init__(self, program: Program, folder: str, given: Mapping[str, Any], tables: Tables = NO_TABLES) -> None:
+    def __init__(
+        self,
+        program: Program,
+        folder: str,
+        given: Mapping[str, Any],
+        tables: Tables = NO_TABLES,
+        inputs: Inputs | None = None,
+    ) -> None:
         self.lines = 0
         self._tables = tables
         self._excused: dict[str, float] = {}
         """The seconds that it took to make each table. They do not count against the program's time."""
+        self._launch = partial(self._begin, program, folder, json.dumps(given).encode() + b"\n", inputs or Inputs())
+        self._launch()
+
+    def _begin(self, program: Program, folder: str, text: bytes, inputs: Inputs) -> None:
         self.has_ended = False
         self._output, self._errors = bytearray(), b""
-        text = json.dumps(given).encode() + b"\n"
+        self._command: KeptCommand | None = None
         try:
             with ExitStack() as stack, tempfile.TemporaryFile() as file:
                 self._pipes = stack.enter_context(selectors.DefaultSelector())
                 if isinstance(program, str):
-                    self._call(stack, FunctionCall(program, folder, text, file, tuple(tables)))
+                    kept = inputs.program(Path(folder, program.rpartition(":")[0]))
+                    self._call(stack, FunctionCall(program, folder, text, file, tuple(self._tables), kept))
                 else:
                     file.write(text)
                     file.seek(0)
-                    self._start(stack, with_interpreter(program, folder), folder, file)
-                self.close = stack.pop_all().close
+                    self._command = stack.enter_context(closing(KeptCommand(program, folder, inputs)))
+                    self._start(stack, self._command, file)
+                self._end = stack.pop_all().close
         except OSError as error:
             raise ProgramError(f"it cannot be started: {error}") from None
+
+    def close(self) -> None:
+        self._end()
 
     def _call(self, stack: ExitStack, call: FunctionCall) -> None:
         stack.callback(call.close)
@@ -118,8 +141,9 @@ class UserProgram:
             raise ProgramError(f"the table {name} cannot be written to a temporary file: {error}") from None
         self._excused.setdefault(name, time.monotonic() - began)
 
-    def _start(self, stack: ExitStack, command: list[str], folder: str, given: IO[bytes]) -> None:
-        pipe, env = subprocess.PIPE, environment()
+    def _start(self, stack: ExitStack, kept: KeptCommand, given: IO[bytes]) -> None:
+        command, folder = with_interpreter(kept.words, kept.folder), kept.folder
+        pipe, env = subprocess.PIPE, environment() | kept.env
         group = stack.enter_context(subprocess.Popen(LEASH, stdin=pipe, process_group=0)).pid
         process = stack.enter_context(
             subprocess.Popen(
@@ -167,6 +191,9 @@ class UserProgram:
         # The status comes first, since all that an ended process wrote is in its pipes. A child may keep them open.
         status = self._poll()
         ready = self._pipes.select(wait if status is None else 0)
+        if (ready or status is not None) and not self.lines and self._command and self._command.is_outdated():
+            self.close()  # it may have read a file that was changed while it started
+            return self._launch()
         for key, _ in ready:
             if key.data == "ending" or not (data := _read_from(key.fd)):
                 self._pipes.unregister(key.fileobj)
@@ -175,7 +202,9 @@ class UserProgram:
             elif key.data == "stdout":
                 self._output += data
             else:
-                self._errors = (self._errors + data)[-CHUNK:]
+                self._errors = (self._errors + (self._command.with_users_paths(data) if self._command else data))[
+                    -CHUNK:
+                ]
         if len(self._output) > MAX_LINE and self._output.find(b"\n", 0, MAX_LINE + 1) < 0:
             problem = f"is longer than the limit of {MAX_LINE} bytes"
             raise ProgramError(describe_line(self.lines + 1, bytes(self._output), problem))

@@ -50,7 +50,7 @@ def realize(scenario: Scenario, plan: Plan) -> Scenario:
     text = yaml.dump(document, Dumper=_Dumper, sort_keys=False, default_flow_style=None, allow_unicode=True, width=160)
     folder = next((each.client.folder for each in scenario.workloads if each.client), scenario.folder)
     try:
-        fixed = reader.read(text, f"<plan of seed {plan.seed}>", folder or None, CHECKS)
+        fixed = reader.read(text, f"<plan of seed {plan.seed}>", folder or None, CHECKS, inputs=scenario.inputs)
     except UsageError as error:
         first = error.problems[0] if isinstance(error, reader.FileError) else error
         text = f"with the plan of seed {plan.seed}: {first.args[0]}"

@@ -14,6 +14,7 @@ from typing import Any
 from cluster._base import units
 from cluster._base.distributions import Distribution, constant, uniform
 from cluster._base.errors import UsageError
+from cluster._base.inputs import Inputs
 from cluster._experiments.scenario import time_ranges
 from cluster._experiments.scenario.actions import LONGEST
 from cluster._experiments.scenario.yaml_source import YamlPart, suggest
@@ -35,12 +36,12 @@ _PARAMETERS: Mapping[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
 _EXAMPLES = "such as 5ms, 1ms..3ms or {distribution: exponential, mean: 5ms}"
 
 
-def read(part: YamlPart, folder: Path | None) -> Distribution:
+def read(part: YamlPart, folder: Path | None, inputs: Inputs) -> Distribution:
     """Raises UsageError. A file of samples is looked for in the `folder`."""
     if part.is_list:
-        return _mixture(part.items(), folder)
+        return _mixture(part.items(), folder, inputs)
     if part.is_mapping:
-        return _named(part.fields(), folder)
+        return _named(part.fields(), folder, inputs)
     if not part.text:
         raise UsageError("a time is missing", remedy=_EXAMPLES)
     if time_ranges.SEPARATOR not in part.text:
@@ -59,24 +60,24 @@ def _limited(seconds: float) -> float:
     return seconds
 
 
-def _mixture(items: list[YamlPart], folder: Path | None) -> Distribution:
+def _mixture(items: list[YamlPart], folder: Path | None, inputs: Inputs) -> Distribution:
     if not 1 <= len(items) <= MOST_PARTS or not all(item.is_mapping and "share" in item.fields() for item in items):
         remedy = f"up to {MOST_PARTS} mappings that each have a `share`; measured times are written {{samples: [...]}}"
         raise UsageError("a list is a mixture of distributions", remedy=remedy)
     parts = []
     for given in (dict(item.fields()) for item in items):
         share = units.parse_share(given.pop("share").text or "")
-        parts.append(replace(_named(given, folder), share=share))
+        parts.append(replace(_named(given, folder, inputs), share=share))
     total = sum(each.share for each in parts)
     if not math.isclose(total, 1, abs_tol=1e-3):
         raise UsageError(f"the shares add up to {100 * total:g}%", remedy="they have to add up to 100%")
     return Distribution("mixture", parts=tuple(parts))
 
 
-def _named(given: Mapping[str, YamlPart], folder: Path | None) -> Distribution:
+def _named(given: Mapping[str, YamlPart], folder: Path | None, inputs: Inputs) -> Distribution:
     name = _name_in(given)
     if name == "samples":
-        return Distribution(name, samples=_samples(given["samples"], _unit_in(given), folder))
+        return Distribution(name, samples=_samples(given["samples"], _unit_in(given), folder, inputs))
     values = {key: _seconds(given[key].text) for key in ("mean", "deviation", *_BOUNDS) if key in given}
     found = replace(Distribution(name), **values)  # type: ignore[arg-type]
     if found.least > found.most:
@@ -122,25 +123,24 @@ def _unit_in(given: Mapping[str, YamlPart]) -> str:
     return unit
 
 
-def _samples(part: YamlPart, unit: str, folder: Path | None) -> tuple[float, ...]:
+def _samples(part: YamlPart, unit: str, folder: Path | None, inputs: Inputs) -> tuple[float, ...]:
     if part.is_list:
         placed = [(item.place, item.text or "") for item in part.items()]
     else:
-        placed = _lines_of((folder or Path()) / (part.text or ""))
+        placed = _lines_of((folder or Path()) / (part.text or ""), inputs)
     if not 1 <= len(placed) <= MOST_SAMPLES:
         raise UsageError(f"there are {len(placed):,} samples", remedy=f"give 1 to {MOST_SAMPLES:,}")
     return tuple(_sample(text, unit, place) for place, text in placed)
 
 
-def _lines_of(file: Path) -> list[tuple[str, str]]:
+def _lines_of(file: Path, inputs: Inputs) -> list[tuple[str, str]]:
     """Returns the place and the text of each line that is neither empty nor a comment."""
-    if not file.is_file():
-        raise UsageError(f"there is no file {str(file)!r}", remedy="name one with a time on each line, or write a list")
     try:
-        with file.open("rb") as opened:
-            data = opened.read(_MOST_BYTES + 1)
+        data = inputs.document(file, _MOST_BYTES)
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="make it readable") from None
+    if data is None:
+        raise UsageError(f"there is no file {str(file)!r}", remedy="name one with a time on each line, or write a list")
     if len(data) > _MOST_BYTES:
         raise UsageError("this file is too large", place=str(file), remedy=f"keep at most {MOST_SAMPLES:,} samples")
     encoding = "utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"

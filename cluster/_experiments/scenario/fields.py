@@ -434,7 +434,7 @@ def _pod_clients(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[P
 
 
 def _distribution(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Distribution:
-    return distributions.read(part, reading.folder)
+    return distributions.read(part, reading.folder, reading.inputs)
 
 
 def _links(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[LinkLatency, ...]:

@@ -10,6 +10,7 @@ from typing import Any
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.inputs import Inputs
 from cluster._base.listing import matching
 from cluster._base.program import command_line, program
 from cluster._experiments.scenario import application, krkn, reader, yaml_source
@@ -88,7 +89,13 @@ def conversion_notes(scenario: Scenario) -> list[str]:
 
 
 def parse(
-    text: str, place: str, folder: Path | None = None, known: CheckSchemas | None = None, addons: tuple[str, ...] = ()
+    text: str,
+    place: str,
+    folder: Path | None = None,
+    known: CheckSchemas | None = None,
+    addons: tuple[str, ...] = (),
+    *,
+    inputs: Inputs | None = None,
 ) -> Scenario:
     parts = yaml_source.compose_all(text, place)
     if (scenario := _parse_resources(parts, text, place)) is not None:
@@ -99,7 +106,7 @@ def parse(
         return chaostoolkit_reader.read(text, place)
     for part in parts:
         krkn.refuse(part)
-    return reader.read(text, place, folder, known, addons)
+    return reader.read(text, place, folder, known, addons, inputs=inputs)
 
 
 def _parse_resources(

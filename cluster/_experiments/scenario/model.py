@@ -10,6 +10,7 @@ from typing import Any, Literal
 from cluster._base.added_hosts import AddedHosts
 from cluster._base.config import Member
 from cluster._base.distributions import Distribution
+from cluster._base.inputs import Inputs
 from cluster._world.choices import Choice
 
 WorldName = Literal["sim", "proc"]
@@ -403,6 +404,8 @@ class Scenario:
     nemesis: Nemesis | None = None
     folder: str = field(default="", compare=False)
     """The absolute path of the folder in which its programs run, or "" for the current one."""
+    inputs: Inputs = field(default_factory=Inputs, compare=False, repr=False)
+    """The files that it names, as they were when they were first read."""
     states_folder: bool = False
     """Whether the file names that folder. Otherwise it is the file's own."""
     application: str = ""

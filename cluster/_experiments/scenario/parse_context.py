@@ -3,12 +3,14 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from io import BytesIO
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
 from cluster._base.cluster_names import HUB
-from cluster._base.documents.reader import read_text
+from cluster._base.documents.reader import MAX_BYTES, read_stream
 from cluster._base.errors import UsageError
+from cluster._base.inputs import Inputs
 from cluster._base.listing import matching
 from cluster._experiments.scenario import stated_use, yaml_source
 from cluster._experiments.scenario.model import CheckSpec, Condition, Step, Target, Workload
@@ -63,6 +65,7 @@ class ParseContext:
     file: str
     folder: Path | None = None
     known: CheckSchemas | None = None
+    inputs: Inputs = field(default_factory=Inputs)
     problems: Problems = field(default_factory=Problems)
     targets: list[tuple[Target, YamlPart]] = field(default_factory=list)
     conditions: list[tuple[Condition, YamlPart]] = field(default_factory=list)
@@ -118,11 +121,16 @@ class ParseContext:
 
     def _folder_of_manifests(self, part: YamlPart) -> list[tuple[str, str]]:
         """Returns text and name of each manifest in the folder that a path means, or nothing if it means no folder."""
-        if self.folder is None or not part.text or not (folder := self.folder / part.text).is_dir():
+        if self.folder is None or not part.text:
             return []
-        if not (files := manifests_in(folder)):
+        if (files := self.inputs.listing(self.folder / part.text, manifests_in)) is None:
+            return []
+        if not files:
             raise UsageError(f"the folder {part.text!r} has no manifest", remedy="one with .yaml, .yml or .json files")
-        return [(read_text(file), str(Path(part.text, file.name))) for file in files]
+        texts = {file: _text_of(file, self.inputs) for file in files}
+        if gone := [file for file, text in texts.items() if text is None]:
+            raise UsageError("no such file", place=str(gone[0]))
+        return [(text or "", str(Path(part.text, file.name))) for file, text in texts.items()]
 
     def manifest(self, part: YamlPart) -> tuple[str, str]:
         """Text and name of the file that a path means: from the scenario's folder, its `manifests`, or the shipped."""
@@ -131,14 +139,21 @@ class ParseContext:
             raise UsageError(f"{part.describe_type()} where an object or the path of a manifest is meant")
         bases = [MANIFESTS] if self.folder is None else [self.folder, self.folder / "manifests", MANIFESTS]
         for base in bases:
-            file = base / path
-            try:
-                if file.is_file():
-                    return read_text(file), path
-            except (OSError, ValueError) as error:
-                raise UsageError(f"{path!r} cannot be read: {error}") from None
+            # The shipped manifests belong to Capstan, which lies in another place on each machine.
+            is_shipped = base is MANIFESTS and not Path(path).is_absolute()
+            if (text := _text_of(base / path, Inputs() if is_shipped else self.inputs)) is not None:
+                return text, path
         there = [f.name for base in bases if base.is_dir() for f in matching(base, "*.yaml")]
         raise UsageError(f"there is no manifest {path!r}", remedy=yaml_source.suggest(path, there))
+
+
+def _text_of(file: Path, inputs: Inputs) -> str | None:
+    """Returns None if there is no such file."""
+    try:
+        data = inputs.document(file, MAX_BYTES)
+    except OSError as error:
+        raise UsageError(f"cannot be read: {error.strerror or error}", place=str(file)) from None
+    return None if data is None else read_stream(BytesIO(data), str(file))
 
 
 def manifests_in(folder: Path) -> list[Path]:

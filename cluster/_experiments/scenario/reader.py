@@ -20,6 +20,7 @@ from cluster._base.config import (
 )
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for, version_in
+from cluster._base.inputs import Inputs
 from cluster._experiments.scenario import (
     added,
     crash_states,
@@ -73,21 +74,26 @@ def read(
     folder: str | Path | None = None,
     known: CheckSchemas | None = None,
     addons: tuple[str, ...] = (),
+    *,
+    inputs: Inputs | None = None,
 ) -> Scenario:
     """The scenario in `text`. `place` names the file in messages; `folder` is where its manifests are looked for first;
     `known`: the checks that exist (`cluster._experiments.checkers.registry.CHECKS`; None: names and options of checks
     are not looked at). FileError (a UsageError) with every problem of the file.
 
     `addons` are those of the running cluster that the scenario is for. A file that needs one without naming it gets
-    them, and a text that says so, since the run's folder is judged without that cluster."""
+    them, and a text that says so, since the run's folder is judged without that cluster.
+
+    `inputs` are those of the scenario from which this one is derived, so that no file is read a second time."""
+    inputs = inputs or Inputs("" if folder is None else str(Path(folder).absolute()))
     try:
-        return _read(text, place, folder, known, ())
+        return _read(text, place, folder, known, (), inputs)
     except FileError:
         if not addons:
             raise
     from cluster._experiments.scenario import writer  # most runs do without this import
 
-    scenario = _read(text, place, folder, known, addons)
+    scenario = _read(text, place, folder, known, addons, inputs)
     return replace(scenario, text=writer.dump(scenario))
 
 
@@ -97,9 +103,14 @@ def of_data(document: Mapping[str, Any], place: str, known: CheckSchemas | None 
 
 
 def _read(
-    text: str, place: str, folder: str | Path | None, known: CheckSchemas | None, addons: tuple[str, ...]
+    text: str,
+    place: str,
+    folder: str | Path | None,
+    known: CheckSchemas | None,
+    addons: tuple[str, ...],
+    inputs: Inputs,
 ) -> Scenario:
-    reading = ParseContext(place, None if folder is None else Path(folder), known)
+    reading = ParseContext(place, None if folder is None else Path(folder), known, inputs)
     scenario = _read_part(yaml_source.compose(text, place), reading, addons)
     return replace(scenario, text=text, object_places=tuple(reading.object_places))
 
@@ -218,6 +229,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         stand_ins=tuple(plain.get("standIns", ())),
         real_images=plain.get("realImages", False),
         folder=str(reading.folder.absolute()) if reading.folder else "",
+        inputs=reading.inputs,
         states_folder="folder" in given,
         application=_application(given["application"], reading) if "application" in given else "",
     )

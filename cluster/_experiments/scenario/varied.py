@@ -19,6 +19,7 @@ from cluster._experiments.scenario.federation import all_objects
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.parse_context import CheckSchemas
 from cluster._experiments.scenario.paths import Keys
+from cluster._experiments.scenario.program_files import with_programs
 from cluster._experiments.scenario.yaml_source import FileError, YamlPart
 from cluster._kubernetes.api.field_errors import ROOT, ShapeErrors
 from cluster._kubernetes.api.kinds import KINDS
@@ -361,7 +362,8 @@ def _blaming(place: str) -> Iterator[None]:
 
 def _read(root: YamlPart, base: Scenario, known: CheckSchemas) -> Scenario:
     text = yaml.serialize(root.node, allow_unicode=True, width=10**6)
-    return replace(reader.read(text, base.name, base.folder or None, known), own_images=base.own_images)
+    variant = reader.read(text, base.name, base.folder or None, known, inputs=base.inputs)
+    return with_programs(replace(variant, own_images=base.own_images))
 
 
 def _document(base: Scenario, settings: Sequence[_Setting]) -> YamlPart:

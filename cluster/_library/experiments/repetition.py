@@ -6,10 +6,10 @@ from pathlib import Path
 from cluster._base import compiled
 from cluster._base.config import labs_in
 from cluster._base.errors import UsageError
-from cluster._experiments.execution import run_directory
+from cluster._experiments.execution import recorded_files
 from cluster._experiments.history.run import Run
-from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.own_programs import rules_of
 
 
 def scenario_to_repeat(place: Path, before: Run) -> Scenario:
@@ -19,16 +19,16 @@ def scenario_to_repeat(place: Path, before: Run) -> Scenario:
         raise UsageError(text, place=str(place), remedy=before.meta.replay or "run it again")
     if not before.meta.digest:
         raise UsageError("this run did not come to its end, so there is nothing to compare with", place=str(place))
-    named = run_directory.scenario_path(place)
-    beside = Path(named).parent if named else place
-    scenario = files.parse(before.scenario, named or str(place / run_directory.SCENARIO), beside)
+    scenario = recorded_files.scenario_in(place, before.scenario)
     # The folder may be a stranger's, so none of the programs that its scenario names is run.
     if any(each.generator for each in scenario.workloads):
         remedy = "if you trust that program, run the scenario again with the same seed"
         raise UsageError("this run's operations came from a generator", place=str(place), remedy=remedy)
-    if scenario.shape.add:
+    if scenario.shape.add or rules_of(scenario):
         remedy = f"if you trust their code, run the scenario again: {before.meta.replay or 'with the same seed'}"
-        raise UsageError("this run had hosts of its own", place=str(place), remedy=remedy)
+        raise UsageError(
+            f"this run had {'hosts' if scenario.shape.add else 'rules'} of its own", place=str(place), remedy=remedy
+        )
     scenario = replace(scenario, checks=tuple(each for each in scenario.checks if each.check != "own"))
     plain_for_labs(scenario)
     return replace(scenario, timer_phases=before.meta.timer_phases, shared_seed=None)

@@ -23,7 +23,7 @@ from cluster._base.state_search import find_images
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.controls.control import Control
-from cluster._experiments.execution import known_secrets, run_directory
+from cluster._experiments.execution import known_secrets, recorded_files, run_directory
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.context import RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.run_log import ProgressCallback, ignore_progress
@@ -42,6 +42,7 @@ from cluster._experiments.scenario.model import WORLDS, Scenario
 from cluster._experiments.scenario.nemesis import states_fault_model
 from cluster._experiments.scenario.notes import fields_without_effect
 from cluster._experiments.scenario.parse_context import SHIPPED
+from cluster._experiments.scenario.program_files import at_start
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._kubernetes.topology import member_spec
 from cluster._library.connection.session import Session, hides_faults, load_spec
@@ -104,6 +105,7 @@ def now() -> str:
 def begin_record(place: Path, scenario: Scenario, file: str, environment: RunEnvironment, seed: int) -> None:
     """Makes the run's folder, which says that the run is incomplete until `judge` has written it."""
     run_directory.create(place, _meta(scenario, environment, seed), scenario.text, file)
+    recorded_files.write_documents(place, scenario)
 
 
 def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
@@ -496,7 +498,7 @@ def load_scenario(given: Scenario | str | os.PathLike[str], addons: tuple[str, .
         scenario, file = files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS, addons), ""
     else:
         scenario, file = files.load(os.fspath(given), CHECKS, addons), str(files.find(os.fspath(given)).absolute())
-    return with_own_images(scenario), file
+    return at_start(with_own_images(scenario)), file
 
 
 def _prepare(

@@ -9,11 +9,10 @@ from cluster._base.durable import replacing
 from cluster._base.errors import UsageError
 from cluster._base.spreadsheet import Row
 from cluster._base.state_folder import make_output_folder
-from cluster._experiments.execution import run_directory
+from cluster._experiments.execution import recorded_files
 from cluster._experiments.execution.run_tables import masked_rows
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.rows import TABLES
-from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.yaml_source import suggest
 
@@ -44,10 +43,9 @@ def with_bodies(table: str, run: Run, folder: Path | None, scenario: Scenario | 
 
 
 def recorded_scenario(folder: Path, run: Run) -> Scenario | None:
-    """Returns the scenario of a run's folder, or None if it cannot be read here, as when its manifests are gone."""
-    named = run_directory.scenario_path(folder)
+    """Returns the scenario of a run's folder, or None if it cannot be read, as an old one without its manifests."""
     with suppress(UsageError):
-        return files.parse(run.scenario, named or run_directory.SCENARIO, Path(named).parent if named else folder)
+        return recorded_files.scenario_in(folder, run.scenario)
     return None
 
 

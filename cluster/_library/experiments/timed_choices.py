@@ -44,7 +44,8 @@ def as_timeline(scenario: Scenario, seed: int) -> Scenario:
     document["title"] = f"{scenario.title} (its choices as timed faults)"
     document["duration"] = max([scenario.seconds, *(each["at"] + each.get("for", 0.0) for each in entries)])
     document.pop("worlds", None)
-    return reader.read(yaml.safe_dump(document, sort_keys=False), scenario.place, scenario.folder or None, CHECKS)
+    text = yaml.safe_dump(document, sort_keys=False)
+    return reader.read(text, scenario.place, scenario.folder or None, CHECKS, inputs=scenario.inputs)
 
 
 def _entry(choice: Choice, fault: InjectedFault, since: float) -> dict[str, Any]:

@@ -7,11 +7,14 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from cluster._base.inputs import Inputs
+from cluster._base.printable import printable
 from cluster._experiments.campaign.artifacts import MOST
 from cluster._experiments.campaign.driver import MOST_SHRUNK, folder_name
 from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.real_shrink import OutOfTime, Rate, RealShrinker
 from cluster._experiments.campaign.result import Result
+from cluster._experiments.execution import recorded_files
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.own_checks import refuse_impossible
 from cluster._experiments.history import crash_states
@@ -24,7 +27,9 @@ from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.scenario import writer
 from cluster._experiments.scenario.files import MINIMAL
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.program_files import with_programs
 from cluster._library.experiments.requirements import check_requirements
+from cluster._library.notices import notice
 from cluster._library.real_hunt.folder import HuntFolder, Progress
 from cluster._library.real_hunt.player import Order, Player, open_player
 
@@ -101,12 +106,26 @@ class RealHunt:
 
     def run(self) -> None:
         """Searches and shrinks. Ctrl-C ends it at any time, and sets `tally.statistics.interrupted`."""
-        example = for_seed(self.scenario, self._progress.first, "proc")
         try:
-            with self.folder.in_use(), open_player(self.folder, example, self.options.jobs, self.options.on) as player:
-                self.run_with(player)
+            with self.folder.in_use():
+                self._keep_programs()
+                example = for_seed(self.scenario, self._progress.first, "proc")
+                with open_player(self.folder, example, self.options.jobs, self.options.on) as player:
+                    self.run_with(player)
         except KeyboardInterrupt:
             self.tally.statistics.interrupted = True
+
+    def _keep_programs(self) -> None:
+        """A hunt that goes on counts its earlier results, so it runs the programs that have given them."""
+        today = with_programs(self.scenario).inputs
+        if (earlier := recorded_files.read(self.folder.path)) is None:
+            recorded_files.write(self.folder.path, Inputs(programs=today.programs))
+            return
+        self.scenario, now = replace(self.scenario, inputs=earlier), today.program_files()
+        if changed := [name for name, data in earlier.program_files().items() if now.get(name) != data]:
+            notice(
+                printable(f"note: the hunt goes on with {', '.join(changed)} as at its start; a new hunt takes today's")
+            )
 
     def run_with(self, player: Player) -> None:
         player.on_tick = lambda: self.on_tick(player.running)

@@ -8,7 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from cluster._experiments.campaign.job import Job, SeedFunction
+from cluster._base.inputs import Inputs, from_data
+from cluster._experiments.campaign.job import FILES, Job, SeedFunction
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.scenario_job import summarize_run
 from cluster._experiments.checkers.measures import measures_of
@@ -22,17 +23,22 @@ from cluster._library.experiments import runs
 from cluster._library.real_hunt import load
 from cluster._world.proc.supervisor.os_process import die_with
 
-JOB = Job(f"{__name__}:prepare")
-"""Each of its tasks is a variant with the scenario's `text`, the `place` for its record, and the command `replay`."""
+
+def job_with(inputs: Inputs) -> Job:
+    """Each of its tasks is a variant with a scenario's `text`, the `place` for its record, and the command `replay`."""
+    return Job(f"{__name__}:prepare", {FILES: Inputs(programs=inputs.programs).to_data()})  # a text has its documents
 
 
 def prepare(order: Mapping[str, Any]) -> SeedFunction:
     die_with(os.getppid())  # and the cluster ends with this process
-    return lambda seed, records: (play(read(order["text"]), Path(order["place"]), order["replay"]), ())
+    return lambda seed, records: (
+        play(read(order["text"], from_data(order[FILES])), Path(order["place"]), order["replay"]),
+        (),
+    )
 
 
-def read(text: str) -> Scenario:
-    return reader.read(text, run_directory.SCENARIO, None, CHECKS)
+def read(text: str, inputs: Inputs | None = None) -> Scenario:
+    return reader.read(text, run_directory.SCENARIO, None, CHECKS, inputs=inputs)
 
 
 def play(scenario: Scenario, place: Path, replay: str, images: Path | None = None) -> Result:

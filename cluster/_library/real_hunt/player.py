@@ -135,7 +135,7 @@ class Player:
 def open_player(folder: HuntFolder, example: Scenario, jobs: int, on: str) -> Iterator[Player]:
     """Yields a player for scenarios like the `example`, on a Dask cluster or with so many `jobs`. With 0 jobs, the
     machine's load decides."""
-    from cluster._library.real_hunt.job import JOB  # slow imports that a player of simulations never needs
+    from cluster._library.real_hunt.job import job_with  # slow imports that a player of simulations never needs
     from cluster._library.real_hunt.supplies import patience
 
     if on:
@@ -145,5 +145,5 @@ def open_player(folder: HuntFolder, example: Scenario, jobs: int, on: str) -> It
             yield Player(pool, folder, lambda: min(pool.size, jobs or pool.size))
         return
     most = jobs or min(_MOST, _FOR_EACH_CORE * len(os.sched_getaffinity(0)))
-    with WorkerPool(JOB, most, patience(example)) as workers:
+    with WorkerPool(job_with(example.inputs), most, patience(example)) as workers:
         yield Player(workers, folder, lambda: most, None if jobs else Room())

@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
+from cluster._base.inputs import joined
 from cluster._experiments.campaign.artifacts import MOST
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.statistics import CampaignStatistics
@@ -71,7 +72,9 @@ def play_each(
     with folder.in_use():
         for indexes in groups.values():
             longest = max((examples[index] for index in indexes), key=patience)
-            with open_player(folder, longest, jobs, on) as player:
+            with open_player(
+                folder, replace(longest, inputs=joined(each.inputs for each in examples)), jobs, on
+            ) as player:
                 for order, result in player.play(orders(indexes)):
                     failures += result.outcome != "holds"
                     if failures > MOST:

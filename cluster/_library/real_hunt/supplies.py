@@ -9,7 +9,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.inputs import place_of
 from cluster._containers.images import transfer
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import Registry
@@ -55,6 +57,7 @@ def collect(scenario: Scenario, registry: Registry, scratch: Path) -> Supplies:
             offers.append(transfer.offer(registry, reference, image))
             trees |= transfer.trees_of(transfer.lend(held, reference, image))
     folder = Path(scenario.folder).resolve()
+    kept = scenario.inputs.program_files()
     inside = folder.relative_to(folder.anchor)
     (trees[PROGRAMS] / inside).mkdir(parents=True)
     try:
@@ -62,6 +65,8 @@ def collect(scenario: Scenario, registry: Registry, scratch: Path) -> Supplies:
             copy = trees[PROGRAMS] / os.path.normpath(file).lstrip("/")
             copy.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, copy)
+            if (data := kept.get(place_of(file))) is not None and data != copy.read_bytes():
+                replace_file(copy, data, copy.stat().st_mode & 0o777)
     except OSError as error:
         text, remedy = f"cannot be copied for the workers: {error.strerror}", "make it readable, or move it away"
         raise UsageError(text, place=str(error.filename or folder), remedy=remedy) from None

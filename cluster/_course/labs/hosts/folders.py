@@ -3,18 +3,22 @@
 import zlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cluster._base.config import LAB, labs_in
 from cluster._base.errors import UsageError
+from cluster._base.inputs import NO_FILES, Files, place_of
 from cluster._base.program import program
 from cluster._course.labs.definition import Lab, find_lab
+from cluster._course.labs.handins.exports import HandIn
+from cluster._course.labs.handins.tree import File, Name
 from cluster._course.labs.ours import with_ours
 from cluster._course.labs.process.modules import Modules
 from cluster._course.labs.process.stopwatch import Stopwatch
 from cluster._course.labs.process.worker import describe
-from cluster._course.labs.submission import IDENTITY, read_submission
+from cluster._course.labs.submission import IDENTITY, Submission, read_submission, submission_of
 
 _PART_BY_TRIAL = {
     **dict.fromkeys(("log-run", "snapshot-run", "member-run"), "store"),
@@ -60,13 +64,22 @@ class Code:
         return _ENTRY_POINTS.get(self.part) or (f"{self.parameters.get('module', 'raft')}.Node",)
 
 
-def read_code(folder: str) -> Code:
-    """Reads a folder that `lab start` has made. Raises UsageError unless its lab has a part in a cluster."""
+def _submission_in(folder: str, kept: Files) -> Submission:
+    place = Path(place_of(folder))
+    own = {Path(name).name: data for name, data in kept.items() if Path(name).parent == place}
+    if IDENTITY in own:
+        files: dict[Name, File] = {(name,): File(len(data), partial(bytes, data)) for name, data in sorted(own.items())}
+        return submission_of(HandIn(folder, place.name, files=files), None)
     if Path(folder).is_file():
         raise UsageError("a cluster runs only a folder", place=folder, remedy="unpack it, or name its folder")
     if not Path(folder).is_dir():
         raise UsageError("no such folder", place=folder, remedy=f"name one that `{program()} lab start` has made")
-    submission = read_submission(Path(folder))
+    return read_submission(Path(folder))
+
+
+def read_code(folder: str, kept: Files = NO_FILES) -> Code:
+    """Reads a folder that `lab start` has made. Raises UsageError unless its lab has a part in a cluster."""
+    submission = _submission_in(folder, kept)
     if submission.error:
         raise UsageError(submission.error, place=folder)
     for file, why in submission.unreadable.items():

@@ -1,7 +1,7 @@
 """The controller manager with a student's DaemonSet controller (lab 7), or node lifecycle and Lease (lab 9)."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 
 from cluster._course.labs.hosts import daemonset, lifecycle
@@ -16,10 +16,11 @@ from cluster._world.host import Host
 class Config:
     folders: Mapping[str, str]
     config: manager.Config
+    kept: Mapping[str, str] = field(default_factory=dict)
 
 
 async def run(host: Host, config: Config) -> None:
-    seams = Seams(host, config.folders)
+    seams = Seams(host, config.folders, config.kept)
     controllers = {controller.name: controller for controller in manager.CONTROLLERS}
     elector: Callable[..., Elector] = Elector
     if seam := seams.by_part.get("daemonset-controller"):

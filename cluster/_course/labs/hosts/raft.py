@@ -7,7 +7,7 @@
 import reprlib
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import accumulate
 from math import inf
@@ -40,10 +40,11 @@ _ROLES = {str(role): role for role in Role}
 class Config:
     folders: Mapping[str, str]
     config: store_config.Config
+    kept: Mapping[str, str] = field(default_factory=dict)
 
 
 async def run(host: Host, config: Config) -> None:
-    seams = Seams(host, config.folders)
+    seams = Seams(host, config.folders, config.kept)
     without_snapshots = replace(config.config, snapshot_entries=NEVER, snapshot_bytes=NEVER)
     subclass: Any = partial(StudentMember, seams.by_part["store"])
     await seams.run(member.run(host, without_snapshots, subclass))

@@ -6,7 +6,7 @@ them. A node that only a rule outside of the lab excludes, such as memory or aff
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
@@ -35,10 +35,11 @@ _REASONS = {
 class Config:
     folders: Mapping[str, str]
     config: component.Config
+    kept: Mapping[str, str] = field(default_factory=dict)
 
 
 async def run(host: Host, config: Config) -> None:
-    seams = Seams(host, config.folders)
+    seams = Seams(host, config.folders, config.kept)
     await seams.run(component.serve(host, config.config, partial(StudentSession, seams.by_part["scheduler"])))
 
 

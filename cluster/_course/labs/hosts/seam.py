@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from cluster._base.errors import HaltError
+from cluster._base.inputs import from_texts
 from cluster._base.program import command_line
 from cluster._base.user_sources import note_files
 from cluster._course.labs.hosts.folders import Code, read_code
@@ -95,13 +96,16 @@ class Seam:
 
 
 class Seams:
-    """The solutions of one boot of a host, by part. They are read from their folders now."""
+    """The solutions of one boot of a host, by part. They are read from their folders now, unless a run has `kept`
+    the files of its start."""
 
-    def __init__(self, host: Host, folders: Mapping[str, str]) -> None:
-        began = host.clock.monotonic()
+    def __init__(self, host: Host, folders: Mapping[str, str], kept: Mapping[str, str]) -> None:
+        began, files = host.clock.monotonic(), from_texts(kept)
         self._stopped: asyncio.Future[SolutionStopped] = asyncio.get_running_loop().create_future()
         self.by_part = {
-            part: Seam(read_code(folder), host.name, host.boot, lambda: host.clock.monotonic() - began, self.stop)
+            part: Seam(
+                read_code(folder, files), host.name, host.boot, lambda: host.clock.monotonic() - began, self.stop
+            )
             for part, folder in folders.items()
         }
         codes = [seam.code for seam in self.by_part.values()]

@@ -15,6 +15,7 @@ from typing import Any
 
 from cluster._base.added_hosts import rule_name
 from cluster._base.errors import UsageError
+from cluster._base.inputs import Inputs
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.rubrics import SAFETY
 from cluster._course.labs.scenarios.fields import ScenarioTrials, Trial
@@ -73,7 +74,7 @@ def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -
         raise UsageError(f"there is no {trial.file}", place=str(lab.folder / "reference"))
     folder = lab.folder / ("reference" if lab.has_reference else "skeleton")
     try:
-        scenario = _read(files[trial.file], str(folder / trial.file))
+        scenario = _read(files[trial.file], str(folder / trial.file), lab.kept.inputs)
     except UsageError as error:
         _require_parameters(lab, files[trial.file], error)
         raise
@@ -87,9 +88,9 @@ def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -
 
 
 @lru_cache(maxsize=64)
-def _read(text: str, path: str) -> Scenario:
+def _read(text: str, path: str, inputs: Inputs) -> Scenario:
     """A lab draws the phases of timers only if it says so, since the grades of an existing one must stay."""
-    return writer.with_shared_phases(reader.read(text, path, Path(path).parent, CHECKS))
+    return writer.with_shared_phases(reader.read(text, path, Path(path).parent, CHECKS, inputs=inputs))
 
 
 def _require_parameters(lab: Lab, text: str, error: UsageError) -> None:

@@ -7,11 +7,12 @@ by their names, as a client of the user's does.
 import asyncio
 import itertools
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.container_logs import clipped
+from cluster._experiments.execution.kept_command import KeptCommand
 from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient
 from cluster._experiments.execution.workloads.own_process import CHUNK, GONE_WITHIN, ErrorLog, on_machine
 from cluster._experiments.history.run import ContainerLog
@@ -52,8 +53,20 @@ class Commands:
         return (ContainerLog("", name, False, clipped(log.lines)) for name, log in self._logs.items() if log.lines)
 
     async def _run(self, client: WorkloadClient) -> OperationResult:
+        scenario = client.context.scenario
+        try:
+            kept = KeptCommand(
+                client.option("command", ()), client.option("folder", "") or scenario.folder, scenario.inputs
+            )
+        except OSError as error:
+            raise _not_started(str(error)) from None
+        with closing(kept):
+            return await self._run_kept(client, kept)
+
+    async def _run_kept(self, client: WorkloadClient, kept: KeptCommand) -> OperationResult:
         log, timeout = ErrorLog(client.context.log.now), client.workload.timeout
-        command = await _start(client, next(self._starts))
+        log.with_users_paths = kept.with_users_paths
+        command = await _start(client, kept, next(self._starts))
         streams = filter(None, (command.stdout, command.stderr))
         reading = [asyncio.ensure_future(_copy_lines(stream, log)) for stream in streams]
         status = None
@@ -79,20 +92,23 @@ class Commands:
         raise StatusError("InternalError", text, {"seen": text, "failure": "status", "status": status}, definite=True)
 
 
-async def _start(client: WorkloadClient, number: int) -> Command:
+def _not_started(why: str) -> StatusError:
+    text = f"it cannot be started: {why}"
+    return StatusError("InternalError", text, {"seen": text}, definite=True)
+
+
+async def _start(client: WorkloadClient, kept: KeptCommand, number: int) -> Command:
     context, workload = client.context, client.workload
     assert context.environment.folders is not None
-    folder = client.option("folder", "") or context.scenario.folder
-    program = OwnClient(command=tuple(client.option("command", ())), folder=folder)
+    program = OwnClient(command=tuple(kept.words), folder=kept.folder)
     socket = context.environment.folders.container_socket
     # By this mark, the fork server finds what the program leaves behind.
     marked = {MARK: f"{socket}/command-{context.environment.started_at}-{context.deadline}/{number}"}
-    request = on_machine(program, context.spec, client.site, marked, workload.name or workload.type)
+    request = on_machine(program, context.spec, client.site, marked | kept.env, workload.name or workload.type)
     try:
         return await Command.start(socket, request)
     except CommandError as error:
-        text = f"it cannot be started: {error.message}"
-        raise StatusError("InternalError", text, {"seen": text}, definite=True) from None
+        raise _not_started(error.message) from None
 
 
 async def _copy_lines(stream: asyncio.StreamReader, log: ErrorLog) -> None:

@@ -62,7 +62,7 @@ class Generator:
             "options": {name: option_of(workload, name) for name in WORKLOADS[workload.type].options},
             "prefix": self._first.key_ending_in(""),
         }
-        return start_program(program, self._context.scenario.folder, given)
+        return start_program(program, self._context.scenario, given)
 
     async def _all(self, program: UserProgram) -> list[Request]:
         found, now = [], self._context.log.now

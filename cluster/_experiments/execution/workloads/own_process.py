@@ -11,11 +11,14 @@ import sys
 from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.config import ClusterSpec
+from cluster._base.inputs import Inputs
 from cluster._experiments.execution import container_logs
+from cluster._experiments.execution.kept_command import KeptCommand
 from cluster._experiments.execution.user_program import with_interpreter
 from cluster._experiments.execution.workloads.own_protocol import (
     MAX_LINE,
@@ -48,9 +51,10 @@ class ErrorLog:
     def __init__(self, now: Callable[[], float]) -> None:
         self.lines: deque[tuple[float, str]] = deque(maxlen=container_logs.MAX_LINES)
         self._now = now
+        self.with_users_paths: Callable[[bytes], bytes] = bytes
 
     def add(self, line: bytes) -> str:
-        text = line[: container_logs.MAX_LINE].decode(errors="replace").rstrip()
+        text = self.with_users_paths(line)[: container_logs.MAX_LINE].decode(errors="replace").rstrip()
         self.lines.append((round(self._now(), 3), text))
         return text
 
@@ -69,6 +73,15 @@ def on_machine(
         ours.pop(name, None)  # a REDIS_URL in the user's shell may name a server that matters
     env = {**ours, **names, "PWD": folder, **env}
     return ClientRequest(with_interpreter(client.command or ready, folder), env, cwd=folder, origin=origin)
+
+
+def from_kept_files(client: OwnClient, inputs: Inputs) -> tuple[OwnClient, KeptCommand]:
+    """Returns the client that runs the files of the start, and what has to be closed after it. Raises NoAnswer."""
+    try:
+        kept = KeptCommand(client.command, client.folder, inputs)
+    except OSError as error:
+        raise NoAnswer(f"its files have changed, and those of the start cannot be written out: {error}") from None
+    return replace(client, command=tuple(kept.words), folder=kept.folder), kept
 
 
 def variables_of(workload: Workload, number: int, mark: str, timeout: float, reads: str) -> dict[str, str]:

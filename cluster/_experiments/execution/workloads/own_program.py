@@ -12,6 +12,7 @@ from typing import Any
 from cluster._base.cluster_names import in_world
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.container_logs import clipped
+from cluster._experiments.execution.kept_command import KeptCommand
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.execution.workloads.client import WorkloadClient
@@ -19,6 +20,7 @@ from cluster._experiments.execution.workloads.own_process import (
     ClientProcess,
     ErrorLog,
     containers_of,
+    from_kept_files,
     on_machine,
     variables_of,
 )
@@ -79,6 +81,7 @@ class _Processes:
         self._owner = owner
         self._within = owner.program.within
         self._process: ClientProcess | None = None
+        self._kept: KeptCommand | None = None
         self._is_open = False
         self._starts = 0
         self._usual_start = 0.0
@@ -160,7 +163,10 @@ class _Processes:
         workload = client.workload
         env = variables_of(workload, client.number, next(owner.marks), workload.timeout, workload.reads)
         if owner.program.pod is None:
-            request = on_machine(owner.program, client.context.spec, client.site, env, owner.label)
+            self._drop_copies()
+            program, self._kept = from_kept_files(owner.program, client.context.scenario.inputs)
+            self.errors.with_users_paths = self._kept.with_users_paths
+            request = on_machine(program, client.context.spec, client.site, env | self._kept.env, owner.label)
         else:
             request = ClientRequest(list(owner.program.command), env, id=await self._container())
         process = self._process = await ClientProcess.start(owner.socket, request, self.errors, owner.workload)
@@ -186,6 +192,10 @@ class _Processes:
             remark = process.unfinished_line() or "; it may be unable to connect, or may not flush its output"
             await self.end()
             raise NoAnswer(f"open: no answer within {self._within:g} s{remark}") from None
+        if self._kept is not None and self._kept.is_outdated():  # it may have read a file that has just been changed
+            await self.end()
+            await self._start()
+            return await self._open(timeout + self._usual_start)
         if answer.outcome != "ok":
             raise NoAnswer(f"open: {answer.error}")
         self._is_open = True
@@ -217,5 +227,13 @@ class _Processes:
 
     async def end(self) -> None:
         process, self._process, self._is_open = self._process, None, False
-        if process is not None:
-            await process.end()
+        try:
+            if process is not None:
+                await process.end()
+        finally:
+            self._drop_copies()
+
+    def _drop_copies(self) -> None:
+        kept, self._kept = self._kept, None
+        if kept is not None:
+            kept.close()
