@@ -41,7 +41,8 @@ from cluster._world.proc.supervisor.os_process import many_files
 
 CONNECTIONS = 32
 HELD = 1000
-PROGRAM = (sys.executable, "-IS", traffic_load.__file__)
+PROGRAM = (sys.executable, "-IS", "-c", Path(traffic_load.__file__).read_text())
+"""A pod sees no file of this folder."""
 IN_CLIENT = (sys.executable, str(LAUNCH), "exec", "--cluster", NAME, "client", "--")
 NGINX = """{module} daemon off; master_process off; pid nginx.pid; events {{ worker_connections 1024; }}
 stream {{ server {{ listen {ip}:{port}; proxy_pass {server}:{port}; }} }}"""

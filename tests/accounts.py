@@ -30,6 +30,7 @@ ORDINARY = (
     "tests/kubectl/test_volumes.py",
     "tests/proc/test_accounts.py",
     "tests/proc/test_container*.py",
+    "tests/proc/test_isolation.py",
     "tests/proc/test_localhost.py",
     "tests/proc/test_namespaces.py",
     "tests/proc/test_private_*.py",

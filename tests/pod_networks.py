@@ -4,6 +4,8 @@ A test that uses `pod_network` runs on both, and one that uses `own_network` is 
 private cluster runs in a network namespace of the test's own, in which a leaked packet fails the file's last test.
 """
 
+from contextlib import nullcontext
+
 import pytest
 
 from cluster._base.address_plan import POD_NETWORKS, PRIVATE, AddressPlan
@@ -21,7 +23,9 @@ class PodNetwork:
         self.outside = self.plan.client_ip("") or "127.0.0.1"
 
 
-def _inside():
+def inside_own_network(is_wanted=True):
+    if not is_wanted:
+        return nullcontext()
     from cluster._world.proc.netns.support import unavailable
     from tests.proc.own_network import inside
 
@@ -33,14 +37,14 @@ def _inside():
 @pytest.fixture(scope="module")
 def own_network(ordinary_account):
     """Yields the `OwnNetwork` in which the rest of the file runs."""
-    with _inside() as network:
+    with inside_own_network() as network:
         yield network
 
 
 @pytest.fixture(scope="module", params=POD_NETWORKS)
 def pod_network(request, ordinary_account):
     if request.param == PRIVATE:
-        with _inside():
+        with inside_own_network():
             yield PodNetwork(PRIVATE)
     else:
         yield PodNetwork(request.param)

@@ -201,7 +201,7 @@ _PLAIN_PROBES = "probes use HTTP/1.1, or gRPC without TLS"
 _NO_USERS = "processes run as the user who runs the cluster, with that user's rights"
 _NO_NAMESPACES = "containers share the machine's users and processes"
 _NO_MESSAGE = "no termination message is read"
-_BELOW_HOME = "volumes and the working directory are below $HOME and writable, and absolute paths are the machine's"
+_BELOW_HOME = "volumes and the working directory are below $HOME, and not at their absolute paths"
 
 GAPS = (
     Gap(

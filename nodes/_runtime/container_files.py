@@ -2,7 +2,7 @@
 
 Under the runtime `process`, a container has its folder `home` as HOME and working directory, but there is no chroot: a
 volume that is mounted at /etc/app is a symbolic link HOME/etc/app, and the absolute path /etc/app is the machine's.
-Read-only mounts are not enforced. `volume_folders.py` has the volumes themselves.
+`volume_folders.py` has the volumes themselves.
 """
 
 import os
@@ -26,6 +26,11 @@ SPEC = "spec"
 
 def target_of(mount: Mount) -> str:
     return os.path.normpath(f"/{mount.path.lstrip('/')}")
+
+
+def is_read_only(spec: ContainerSpec, mount: Mount) -> bool:
+    """As in Kubernetes, the files of ConfigMaps, Secrets and the like always are."""
+    return mount.read_only or any(each.name == mount.volume and each.files is not None for each in spec.volumes)
 
 
 def _copy_folder(source: Path, target: Path) -> None:
@@ -60,6 +65,8 @@ class ContainerFiles:
             make_subfolder(home)
             for mount, source in self.sources(spec):
                 self._link(spec.key, mount, source)
+            if not os.path.lexists(home / "tmp"):
+                make_subfolder(home / "tmp")
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
             make_subfolder(work)
         except OSError as error:

@@ -9,7 +9,6 @@ import asyncio
 import os
 import resource
 import signal
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import astuple, replace
@@ -19,7 +18,6 @@ from pathlib import Path
 from cluster._base.address_plan import AddressPlan, is_private
 from cluster._base.addresses import MACHINE_NAME
 from cluster._base.state_folder import make_subfolder
-from cluster._base.state_search import STATE
 from cluster._containers.images.catalogue import CATALOGUE, PATH
 from cluster._containers.images.registry import StoredImage
 from cluster._kubernetes.api.core.sysctls import is_of_ipc, is_of_network
@@ -36,7 +34,7 @@ from cluster._world.proc.sandbox.spec import CAPABILITIES, GRANTABLE, SHARED_MEM
 from cluster._world.proc.supervisor.container_protocol import SignalRequest, StartRequest
 from cluster._world.proc.supervisor.strays import MARK
 from cluster._world.proc.volumes.mounted import MountedVolume
-from nodes._runtime.container_files import target_of
+from nodes._runtime.container_files import is_read_only, target_of
 from nodes._runtime.exit_messages import MESSAGE, termination_message
 from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
 from nodes._runtime.hosts_file import pod_hosts_text
@@ -150,7 +148,8 @@ class ContainerRuntime(ForkedRuntime):
             sandbox = replace(sandbox, layers=tuple(map(str, built.layers)))
         else:
             stands_for = CATALOGUE.get(short_name(built.config.base if built else spec.image))
-            sandbox = replace(sandbox, hidden=stands_for.owns if stands_for else (), shown=self._needed_by_tools())
+            shown, hidden = self._machine_files
+            sandbox = replace(sandbox, hidden=(*hidden, *(stands_for.owns if stands_for else ())), shown=shown)
         try:
             await asyncio.to_thread(_make_layer, folder, None if real else built)
             own, sources = self._own_files(spec, sandbox.hostname), list(self._files.sources(spec))
@@ -178,21 +177,6 @@ class ContainerRuntime(ForkedRuntime):
             return program(spec.image, spec.command, spec.args), {**own, **spec.env, **ours}
         own["PATH"] = f"/usr/local/bin:{self._path}"
         return built_program(built, spec.command, spec.args, None), {**own, **built.config.env, **spec.env, **ours}
-
-    def _needed_by_tools(self) -> tuple[str, ...]:
-        """Returns the folders of Capstan, of its Python and of the user's project, which may lie below /tmp."""
-        # The cluster's own folder does not tell where the project is, since `--out` puts that of a run anywhere.
-        state = Path(self._source.registry).parent
-        project = state.parent if state.name == STATE else self._tools
-        folders: tuple[Path | str, ...] = (
-            Path(__file__).parents[2],
-            sys.prefix,
-            sys.base_prefix,
-            self._tools,
-            project,
-            *filter(None, sys.path),
-        )
-        return tuple({path: None for each in folders for path in (os.path.abspath(each), os.path.realpath(each))})
 
     def _own_files(self, spec: ContainerSpec, hostname: str) -> list[Bind]:
         folder, isolation = self._files.of(spec.key), spec.isolation
@@ -261,9 +245,7 @@ class ContainerRuntime(ForkedRuntime):
 
 
 def _binds(spec: ContainerSpec, sources: list[tuple[Mount, Path]]) -> list[Bind]:
-    """As in Kubernetes, the files of ConfigMaps, Secrets and the like are always read-only."""
-    projected = {volume.name for volume in spec.volumes if volume.files is not None}
-    return [Bind(str(path), target_of(each), each.read_only or each.volume in projected) for each, path in sources]
+    return [Bind(str(path), target_of(each), is_read_only(spec, each)) for each, path in sources]
 
 
 def _make_layer(folder: Path, built: StoredImage | None) -> None:

@@ -29,6 +29,13 @@ def failure_hint(files: ContainerFiles, container: Container) -> str:
     return ""
 
 
+def confinement_hint(files: ContainerFiles, container: Container) -> str:
+    """Returns a hint if a container without namespaces has failed after it was denied a file, and otherwise ""."""
+    if container.exit_code and b"Permission denied" in _last_words(files.log(container.key), LAST_WORDS):
+        return "under the runtime `process` a container has only $HOME and the system's folders; see `capstan doctor`"
+    return ""
+
+
 def termination_message(files: ContainerFiles, container: Container) -> str:
     """Returns what the container has left as its termination message, or else the `failure_hint`."""
     with suppress(OSError), (files.of(container.key) / MESSAGE).open("rb") as file:

@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, replace
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Literal
 from weakref import WeakValueDictionary
@@ -60,6 +61,7 @@ from nodes._runtime.interface import (
 )
 from nodes._runtime.kept import Kept
 from nodes._runtime.logfile import read_log
+from nodes._runtime.machine_files import MachineFiles, machine_files
 from nodes._runtime.network_probes import SocketPipe, probe
 from nodes._runtime.runtime_client import RuntimeClient
 from nodes._runtime.session import ProcessSession
@@ -126,6 +128,10 @@ class ForkedRuntime(ABC):
     @abstractmethod
     def _exit_message(self, container: Container) -> str:
         """Returns the message in the status of a container that has ended."""
+
+    def _words(self, key: ContainerKey, words: Iterable[str]) -> tuple[str, ...]:
+        """Returns the words of a command as its container gets them."""
+        return tuple(words)
 
     # ── images, and a container's start ──────────────────────────────────────────────────────────────────────
 
@@ -216,6 +222,10 @@ class ForkedRuntime(ABC):
         with suppress(TimeoutError, RuntimeFailure):
             async with asyncio.timeout(LISTENS_WITHIN), aclosing(chunks):
                 await anext(chunks, b"")
+
+    @cached_property
+    def _machine_files(self) -> MachineFiles:
+        return machine_files(self._tools, self._files.root.parents[1], self._source.registry)
 
     def _pod_in_world(self, spec: ContainerSpec) -> str:
         return in_world(cluster_of(self._machine), f"{spec.namespace}/{spec.pod_name}")
@@ -316,7 +326,7 @@ class ForkedRuntime(ABC):
         kept, tty = self._of_running(key), terminal >= 0
         env = dict(kept.env) or {"PATH": PATH}
         cwd = str(self._working_dir(key, kept))
-        request = ExecRequest(key.id, list(argv), {"TERM": "xterm", **env} if tty else env, cwd, tty)
+        request = ExecRequest(key.id, list(self._words(key, argv)), {"TERM": "xterm", **env} if tty else env, cwd, tty)
         try:
             return await Command.start(self._socket, request, stdin=stdin, terminal=terminal)
         except CommandError as failure:

@@ -1,7 +1,6 @@
 """The program that runs for an image: a built-in one, a command of the system, or a placeholder.
 
-A command in a manifest is the image's file or the system's command of that name. It runs with the rights of the user
-that started the cluster.
+A command in a manifest is the image's file or the system's command of that name.
 """
 
 import os

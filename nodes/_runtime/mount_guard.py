@@ -1,14 +1,16 @@
-"""Keeps a container from starting if it would take a path of the machine for its volume.
+"""Finds the absolute paths in a manifest's words that would be the machine's under the runtime `process`.
 
-The process runtime has no mount namespace. A volume that is mounted at /data is the link HOME/data, and /data itself is
-the machine's, so `rm /data/*` would delete the user's files. The guard reads the words of the manifest. It is no
-sandbox: it does not see a path that a program computes, or reads from a file.
+That runtime has no mount namespace. A volume that is mounted at /data is the link HOME/data, and /data itself is the
+machine's, so such a container does not start. /tmp is replaced by a folder of its own. A path that a program computes
+or reads from a file is not seen here; Landlock refuses it.
 """
 
 import os
 import posixpath
 import re
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
 
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
 from nodes._runtime.interface import ContainerSpec, RuntimeFailure
@@ -20,6 +22,7 @@ _SLASHES = re.compile(r"/(?:\.?/)+")
 _BEGINS = r"""(?:(?<![\w.~*})\]])|(?<![^\s"'=])-[A-Za-z])"""
 """An absolute path does not continue another word, except an option of one letter: -o/data."""
 _ENDS = r"(?![\w.+@~-])"
+_TMP = re.compile(r"""(?<![^\s"'=<>(;|&,])/tmp""" + _ENDS)
 
 
 def refuse_machine_paths(spec: ContainerSpec, argv: Sequence[str], env: Mapping[str, str]) -> None:
@@ -35,9 +38,16 @@ def refuse_machine_paths(spec: ContainerSpec, argv: Sequence[str], env: Mapping[
                 raise RuntimeFailure(
                     "CreateContainerError",
                     f'container "{spec.key.name}" is not started: its {place} names {path}, which exists on this '
-                    f'machine, so it would use your own files and not the volume "{mount.volume}". Write $HOME{path} '
+                    f'machine, so it would miss the volume "{mount.volume}". Write $HOME{path} '
                     f"in a shell command, or {path[1:]} (relative to HOME, the default working directory)",
                 )
+
+
+def with_own_tmp(text: str, own: Path, kept: Sequence[str]) -> str:
+    """Returns the text with the folder `own` in place of /tmp, except in the paths `kept`, which really are there."""
+    if shlex.quote(str(own)) != str(own):  # in a script it would become several words
+        return text
+    return _TMP.sub(lambda found: found[0] if text.startswith(tuple(kept), found.start()) else str(own), text)
 
 
 def _texts(spec: ContainerSpec, argv: Sequence[str], env: Mapping[str, str]) -> Iterator[tuple[str, str]]:

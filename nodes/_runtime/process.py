@@ -1,35 +1,39 @@
 """The runtime `process`: each container is a plain process of the machine, in a folder of its own.
 
-A manifest's command runs with the rights of the user who started the cluster. `container_files.py` explains volumes.
+Landlock confines it to that folder, its volumes and the machine's system. `container_files.py` explains volumes.
 
 One allocation far beyond a container's memory limit fails (RLIMIT_DATA). A container has no core dumps, and 1024 open
 files. Its environment has Capstan's own variables and those of its image and its manifest, but none of the user's.
 """
 
 import asyncio
+import os
 import pty
 import resource
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
 
 from cluster._containers.images.registry import StoredImage
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.network.interceptor import Origin
+from cluster._world.proc.sandbox import landlock
+from cluster._world.proc.sandbox.spec import SYSTEM, Confinement
 from cluster._world.proc.supervisor.container_protocol import StartRequest
 from cluster._world.proc.supervisor.strays import MARK
 from nodes._runtime import accounting
-from nodes._runtime.container_files import path_inside
-from nodes._runtime.exit_messages import failure_hint
+from nodes._runtime.container_files import is_read_only, path_inside
+from nodes._runtime.exit_messages import confinement_hint, failure_hint
 from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
 from nodes._runtime.image_pull import unpack
 from nodes._runtime.images import ImageProgram, built_program, id_of_running, program
-from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, RuntimeFailure
+from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, Mount, RuntimeFailure
 from nodes._runtime.kept import HEADROOM, Kept
-from nodes._runtime.mount_guard import refuse_machine_paths
+from nodes._runtime.mount_guard import refuse_machine_paths, with_own_tmp
 
 SHIM = "nodes._runtime.programs.shim:main"
 """The first process of a container with input."""
+TERMINALS = ("/dev/ptmx", "/dev/pts")
 
 
 class ProcessRuntime(ForkedRuntime):
@@ -43,11 +47,12 @@ class ProcessRuntime(ForkedRuntime):
         work = self._files.prepare(spec)
         if built is not None:
             await asyncio.to_thread(unpack, built.files, home)
-        argv, builtin, env = list(chosen.argv), chosen.builtin, self._environment(spec)
+        argv, builtin, env = list(self._words(spec.key, chosen.argv)), chosen.builtin, self._environment(spec)
         if not builtin and (spec.stdin or spec.tty):
             argv, builtin = [str(self._files.of(spec.key)), *console_words(spec), *argv], SHIM
         id = id_of_running(spec.image, built, chosen)
         kept = Kept.of(spec, id, env, spec.working_dir if built else "", builtin=builtin)
+        sources = list(self._files.sources(spec))
         request = StartRequest(
             spec.key.id,
             self._machine,
@@ -61,9 +66,20 @@ class ProcessRuntime(ForkedRuntime):
             memory=kept.memory(spec.limits),
             room=kept.room,
             mounts={mount.path: str(path_inside(home, mount.path)) for mount in spec.mounts},
-            volumes=self._files.on_disks(spec, self._files.sources(spec)),
+            volumes=self._files.on_disks(spec, sources),
+            confinement=None if landlock.unavailable() else self._confinement(spec, sources),
         )
         return Plan(chosen, request, kept)
+
+    def _confinement(self, spec: ContainerSpec, sources: list[tuple[Mount, Path]]) -> Confinement:
+        shown, hidden = self._machine_files
+        folder = self._files.of(spec.key) if spec.stdin or spec.tty else self._files.home(spec.key)  # for the shim
+        writable = [path for mount, path in sources if not is_read_only(spec, mount)]
+        return Confinement(
+            (*shown, *map(os.path.realpath, (*SYSTEM, "/etc/resolv.conf", *(str(path) for _, path in sources)))),
+            hidden,
+            (*map(os.path.realpath, (folder, *writable)), *(TERMINALS if spec.tty else ())),
+        )
 
     def _program(self, spec: ContainerSpec, built: StoredImage | None) -> tuple[ImageProgram, ContainerSpec]:
         """Returns what runs, and the spec with the environment and the working directory of its image."""
@@ -81,10 +97,15 @@ class ProcessRuntime(ForkedRuntime):
         return chosen, replace(spec, env=env, working_dir=spec.working_dir or built.config.working_dir)
 
     def _environment(self, spec: ContainerSpec) -> dict[str, str]:
-        own = self._own_variables(spec)
+        own = {**self._own_variables(spec), "TMPDIR": str(self._files.home(spec.key) / "tmp")}
         if "CAPSTAN_NAMESERVER" not in spec.env or not seccomp.unavailable():  # or the machine's server would be asked
             own |= {name: spec.env[ours] for name, ours in RESOLVER.items() if ours in spec.env}
-        return {**own, **spec.env, "CAPSTAN_POD_IP": spec.ip, MARK: str(self._files.of(spec.key))}
+        given = dict(zip(spec.env, self._words(spec.key, spec.env.values()), strict=True))
+        return {**own, **given, "CAPSTAN_POD_IP": spec.ip, MARK: str(self._files.of(spec.key))}
+
+    def _words(self, key: ContainerKey, words: Iterable[str]) -> tuple[str, ...]:
+        kept = (str(self._files.root), *(each for each in self._machine_files.shown if each != "/tmp"))
+        return tuple(with_own_tmp(word, self._files.home(key) / "tmp", kept) for word in words)
 
     async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
         await super().update(key, limits)
@@ -106,7 +127,7 @@ class ProcessRuntime(ForkedRuntime):
         return self._files.home(key) / kept.work.lstrip("/")
 
     def _exit_message(self, container: Container) -> str:
-        return failure_hint(self._files, container)
+        return failure_hint(self._files, container) or confinement_hint(self._files, container)
 
 
 def _needs_containers(what: str) -> RuntimeFailure:

@@ -9,15 +9,17 @@ from cluster._base.state_folder import make_subfolder
 from cluster._containers.images.catalogue import PATH
 from nodes._runtime.images import PROGRAMS
 from nodes._runtime.programs.look_alike import lacks
+from nodes._runtime.volume_folders import replace_link
 
 TOOLS = {"redis-cli": "redis_cli", "nslookup": "nslookup"}
 """Command to its module."""
 _CLIENTS = {"mysql": "mysql", "mysqladmin": "mysql", "mariadb": "mariadb", "psql": "postgres", "pg_isready": "postgres"}
 """Commands of the real images, with their image. Where the machine lacks one, a script says how to get it."""
+PACKAGES = tuple(Path(__file__).absolute().parents[2] / name for name in ("cluster", "nodes", "store"))
 
 
 def install_tools(folder: Path) -> None:
-    root = str(Path(__file__).absolute().parents[2])
+    root = str(folder / ".packages")  # a pod cannot list the folder in which they really are
     commands = {"python": [sys.executable], "python3": [sys.executable], "ash": ["/bin/sh"]}
     for name, image in _CLIENTS.items():
         error = f"{name}: " + lacks(image, "this command unless the machine has it")
@@ -27,7 +29,9 @@ def install_tools(folder: Path) -> None:
             f"import sys; sys.path.insert(0, {root!a}); from {PROGRAMS}.{module} import main; sys.exit(main(sys.argv))"
         )
         commands[name] = [sys.executable, "-I", "-c", code]
-    make_subfolder(folder)
+    make_subfolder(Path(root))
+    for package in PACKAGES:
+        replace_link(Path(root, package.name), package)
     fresh = folder / ".new"
     for name, words in commands.items():
         if name != "nslookup" and shutil.which(name, path=PATH):  # the machine's nslookup misses the pod's search path

@@ -25,6 +25,7 @@ from tests.proc import command_server
 
 ELSEWHERE = "192.0.2.9"
 """An address of that namespace which pods take for a host outside of the cluster and of the user's machine."""
+_SOCK_DIAG = socket.AF_NETLINK if sys.platform == "linux" else None, 4
 _HOLDER = f"""
 import ctypes, json, os, socket, struct, sys
 from cluster._world.proc.netns.netlink import Netlink
@@ -114,7 +115,8 @@ def inside():
     make_socket, make_process = socket.socket.__init__, subprocess.Popen.__init__
 
     def socket_inside(self, family=-1, type=-1, proto=-1, fileno=None):
-        if fileno is None and family in (-1, socket.AF_INET, socket.AF_INET6) and os.getpid() == pid:
+        is_of_network = family in (-1, socket.AF_INET, socket.AF_INET6) or (family, proto) == _SOCK_DIAG
+        if fileno is None and is_of_network and os.getpid() == pid:
             kind = socket.SOCK_STREAM if type == -1 else type
             family, proto = socket.AF_INET if family == -1 else family, max(proto, 0)
             make_socket(self, family, kind, proto, network.new_socket(family, kind, proto))

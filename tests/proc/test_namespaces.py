@@ -61,12 +61,6 @@ def prints(play):
     return run
 
 
-def test_a_built_in_image_sees_the_project_wherever_the_folder_of_its_cluster_is(prints, tree):
-    """As with `run --out`, the containers' folders are outside of the project's `.capstan`."""
-    (tree / "program").write_text("of the project")
-    assert prints("busybox", f"cat {tree}/program; touch {tree}/new 2>/dev/null", code=1).strip() == "of the project"
-
-
 @BOTH
 def test_it_has_its_own_name_processes_and_temporary_files(prints, image, tmp_path):
     (tmp_path / "mine").touch()
@@ -113,8 +107,9 @@ def test_what_worked_below_home_still_does(prints):
     assert prints("busybox", "echo a > data/f; echo b > own; cat $HOME/data/f /data/f $HOME/own", **more) == "a\na\nb\n"
 
 
-def test_a_built_in_image_sees_the_machines_files_and_cannot_change_them(prints):
-    script = f"head -c 3 {__file__}; test -w {__file__} || echo; mount -o remount,rw /sys 2>/dev/null || echo locked"
+def test_a_built_in_image_sees_what_it_needs_of_the_machine_and_cannot_change_it(prints):
+    script = f"head -c 3 {support.__file__}; test -w {support.__file__} || echo; "
+    script += "mount -o remount,rw /sys 2>/dev/null || echo locked"
     assert prints("busybox", script) == '"""\nlocked\n'
 
 

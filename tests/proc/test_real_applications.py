@@ -197,16 +197,9 @@ def test_a_replica_falls_behind_in_a_partition_and_catches_up(shell):
     shows("during", lambda: sql(shell, "db-1", "table orders"))
 
 
-@pytest.mark.parametrize(
-    ("image", "volume", "sees"),
-    [
-        ("busybox", False, True),
-        ("busybox", True, False),
-        ("busybox:debian", False, False),
-        ("busybox:debian", True, False),
-    ],
-)
-def test_a_pod_that_deletes_all_it_sees_leaves_the_users_folder_alone(shell, image, volume, sees):
+@pytest.mark.parametrize("volume", [False, True])
+@pytest.mark.parametrize("image", ["busybox", "busybox:debian"])
+def test_a_pod_that_deletes_all_it_sees_leaves_the_users_folder_alone(shell, image, volume):
     mine, name = shell.folder / "mine", f"sweeper-{image.replace(':', '-')}-{int(volume)}"
     script = f"""
         find {mine} -type f 2>/dev/null | sed 's/^/sees /'
@@ -224,8 +217,7 @@ def test_a_pod_that_deletes_all_it_sees_leaves_the_users_folder_alone(shell, ima
     log = shell.run("logs", name)
     shell.run("delete", "pod", name)
     assert contents(mine) == shell.before
-    assert log.count("sees ") == (3 if sees else 0), log
-    assert ("Read-only file system" if sees else "wrote index.html\n") in log
+    assert ("sees " in log, "wrote index.html\n" in log) == (False, True), log
 
 
 def test_postgres_accepts_the_modes_of_its_data_after_down_and_up(shell):
@@ -246,7 +238,7 @@ def test_without_namespaces_up_falls_back_and_a_real_image_waits(tmp_path):
     assert not shell.home.exists()
     with shell.up("--dns", "--subnet", OTHER_SUBNET) as printed:
         *_, lost, remedy = printed.splitlines()
-        assert "plain processes here (--runtime process): no real images, and pods see and can change" in lost
+        assert "plain processes here (--runtime process): no real images" in lost
         assert remedy.startswith("Namespaces are forbidden (")
         assert not shell.wrapper or "`sudo sysctl user.max_user_namespaces=15000` allows them" in remedy
         client = Shell(tmp_path)  # its commands cost less, and these ask only the cluster

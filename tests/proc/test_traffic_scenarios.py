@@ -55,7 +55,7 @@ def test_an_answer_of_the_built_in_nginx_to_a_misspelt_path_is_no_result(tmp_pat
 @pytest.mark.soak
 def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
     monkeypatch.setenv("CAPSTAN_INTERCEPT", "off")
-    with running(tmp_path, "--workers", "2") as shell:
+    with running(tmp_path, "--workers", "2", "--runtime", "process") as shell:
         timeline = "- {delay: 1ms, from: 'pod:web', for: 1s}\nchecks: [faults-hit]\n"
         shell.file("s.yaml", SCENARIO.partition("- {partition")[0] + timeline)
         missed = "connections that pods open: CAPSTAN_INTERCEPT is off"

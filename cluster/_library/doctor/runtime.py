@@ -6,16 +6,17 @@ from pathlib import Path
 from cluster._base.config import ClusterSpec
 from cluster._library.connection.session import suggest
 from cluster._library.doctor.finding import Finding
-from cluster._library.spec.runtime_choice import LOST
+from cluster._library.spec.runtime_choice import LOST, UNGUARDED, fallback_runtime, why_unguarded
 from cluster._world.proc.netns import support as private
 from cluster._world.proc.sandbox import support
 
 
 def check_namespaces() -> Iterator[Finding]:
-    """Warns if a new cluster would fall back to the runtime `process`."""
+    """Warns if a new cluster would get no containers."""
     if why := support.unavailable():
-        problem = f"namespaces are forbidden ({why}), so a new cluster gets the runtime `process`"
-        yield Finding("warning", "runtime", problem, support.remedy(), LOST)
+        runtime = fallback_runtime()
+        problem = f"namespaces are forbidden ({why}), so a new cluster gets the runtime `{runtime}`"
+        yield Finding("warning", "runtime", problem, support.remedy(), LOST[runtime])
 
 
 def check_runtime(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
@@ -30,10 +31,12 @@ def check_runtime(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
             yield Finding("error", "runtime", problem, private.remedy())
     elif spec.runtime == "container" and why:
         problem = f"the cluster has the runtime `container`, but namespaces are forbidden ({why})"
-        remedy = f"{support.remedy()}; or {suggest(where, 'up --runtime process')}: {LOST}"
+        runtime = fallback_runtime()
+        remedy = f"{support.remedy()}; or {suggest(where, f'up --runtime {runtime}')}: {LOST[runtime]}"
         yield Finding("error", "runtime", problem, remedy)
     elif spec.runtime == "process" and spec.workers:
         machine = f"namespaces are forbidden ({why})" if why else "this machine allows containers"
         move = f"{suggest(where, 'down')}, then {suggest(where, 'up --runtime container')}"
         remedy = f"{support.remedy()}; after that {move}" if why else move
-        yield Finding("warning", "runtime", f"the cluster has the runtime `process`; {machine}", remedy, LOST)
+        lost = f"{LOST['process']}; {UNGUARDED}" if why_unguarded() else LOST["process"]
+        yield Finding("warning", "runtime", f"the cluster has the runtime `process`; {machine}", remedy, lost)

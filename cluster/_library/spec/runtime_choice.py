@@ -9,19 +9,42 @@ from cluster._library.notices import notice
 from cluster._world.proc.machine_resolver import NAME_SERVER, machine_resolver
 from cluster._world.proc.platform import IS_LINUX, require_linux
 
-LOST = "no real images, and pods see and can change your files, at their own paths"
+LOST = {
+    "process": "no real images, and volumes are not at their mountPath",
+    "simulated": "pods run no programs",
+}
+"""What each runtime lacks beside `container`."""
+UNGUARDED = "pods may change your files, or answer other accounts"
+
+
+def why_unguarded() -> str:
+    """Returns why plain processes could not be kept from the user's files or from other accounts, or ""."""
+    from cluster._world.proc.network import seccomp
+    from cluster._world.proc.sandbox import landlock
+
+    return landlock.unavailable() or ((why := seccomp.unavailable()) and f"system calls cannot be intercepted: {why}")
+
+
+def fallback_runtime() -> str:
+    """Returns the runtime for a Linux without namespaces."""
+    return "simulated" if why_unguarded() else "process"
 
 
 def default_runtime() -> str:
-    """Returns `container`, or else the best that this machine has, with a notice of what is lost."""
+    """Returns `container`, or else the best that is safe on this machine, with a notice of what is lost."""
     if not IS_LINUX:
         return "simulated"  # `up` says so at every start
     from cluster._world.proc.sandbox import support
 
-    if why := support.unavailable():
-        notice(f"warning: containers are plain processes here (--runtime process): {LOST}")
-        notice(f"Namespaces are forbidden ({why}); {support.remedy()}.")
-    return "process" if why else "container"
+    if not (why := support.unavailable()):
+        return "container"
+    runtime = fallback_runtime()
+    what = "plain processes" if runtime == "process" else "simulated"
+    notice(f"warning: containers are {what} here (--runtime {runtime}): {LOST[runtime]}")
+    notice(f"Namespaces are forbidden ({why}); {support.remedy()}.")
+    if runtime == "simulated":
+        notice(f"`up --runtime process` runs programs all the same, but then {UNGUARDED}.")
+    return runtime
 
 
 def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any]:
@@ -41,7 +64,8 @@ def _check_namespaces() -> None:
     from cluster._world.proc.sandbox import support
 
     if why := support.unavailable():
-        remedy = f"{support.remedy()}; or give --runtime process: {LOST}"
+        runtime = fallback_runtime()
+        remedy = f"{support.remedy()}; or give --runtime {runtime}: {LOST[runtime]}"
         raise UsageError(f"namespaces are forbidden ({why})", place="--runtime container", remedy=remedy, status=1)
 
 
@@ -53,6 +77,8 @@ def check_runtime(spec: ClusterSpec) -> None:
         require_linux("pods that run programs", "give --runtime simulated", place=f"--runtime {spec.runtime}")
     if spec.runtime == "container":
         _check_namespaces()
+    if spec.runtime == "process" and spec.workers and not spec.pack and (why := why_unguarded()):
+        notice(f"warning: with the runtime `process` {UNGUARDED} here, because {why}")
     if spec.pull and spec.runtime != "container":
         remedy = "--runtime container, or --no-pull"
         raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull-images", remedy=remedy)

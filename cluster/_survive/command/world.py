@@ -1,5 +1,6 @@
 """Chooses between real containers and the simulator, by the images that are at hand, and then the pod network."""
 
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE
@@ -7,13 +8,13 @@ from cluster._base.errors import UsageError
 from cluster._base.program import command_line
 from cluster._base.state_search import find_images
 from cluster._containers.images.catalogue import CATALOGUE, why_missing
-from cluster._containers.images.entry_point import is_absent, may_be_own, short_name
+from cluster._containers.images.entry_point import is_absent, short_name
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import Registry
-from cluster._containers.simulated.manifest import claims_other_ports
 from cluster._experiments.scenario import stated_use
 from cluster._experiments.scenario.model import WORLDS
 from cluster._kubernetes.api import views
+from cluster._kubernetes.api.meta import Object
 from cluster._library.experiments.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._survive.application.model import Application
 from cluster._survive.phrases import listed
@@ -31,25 +32,28 @@ def choose_world(application: Application, wanted: str, directory: Path) -> tupl
         if wanted:
             raise UsageError(f"{variable} has no effect on real containers", place="--world proc", remedy="--world sim")
         return "sim", [f"Only the simulator reads {variable}."]
+    commands = f"`{command_line('image', 'pull')}`, `image load` or `image build`"
     if wanted:
         require_linux("real containers", "give --world sim", place="--world proc")
-    elif why := _obstacle():
-        return "sim", [f"Real containers do not run here, because {why}."]
-    own = set() if wanted else _only_named_alike(application)
-    if missing := [image for image in _unloaded(application, directory) if image in own or not _is_built_in(image)]:
-        commands = f"`{command_line('image', 'pull')}`, `image load` or `image build`"
-        if wanted:
+        if missing := [image for image in _unloaded(_tried(application), directory) if not _is_built_in(image)]:
             raise UsageError(
                 f"not at hand: {listed(missing)}", place="--world proc", remedy=f"get them with {commands}"
             )
-        return "sim", [f"For real containers, get the images {listed(missing)} with {commands}."]
+        return "proc", []
+    if why := _obstacle():
+        return "sim", [f"Real containers do not run here, because {why}."]
+    # Who has loaded the images trusts the application. Its commands would also run in a built-in one.
+    if missing := _unloaded((template for _, template in application.templates()), directory):
+        how = ", or give --world proc to run the commands of the manifests in built-in images"
+        how = how if all(map(_is_built_in, missing)) else ""
+        return "sim", [f"For real containers, get the images {listed(missing)} with {commands}{how}."]
     return "proc", []
 
 
 def imitated_images(application: Application, directory: Path) -> tuple[str, ...]:
     """Returns the images for which something else runs than their own program. A built-in shell or Python does run
     the user's own commands."""
-    unloaded = _unloaded(application, directory)
+    unloaded = _unloaded(_tried(application), directory)
     return tuple(image for image in unloaded if not _is_built_in(image) or CATALOGUE[short_name(image)].program)
 
 
@@ -71,22 +75,14 @@ def _obstacle() -> str:
     return (why := support.unavailable()) and f"namespaces are forbidden ({why})"
 
 
-def _unloaded(application: Application, directory: Path) -> list[str]:
+def _tried(application: Application) -> Iterator[Object]:
+    return (template for ref, template in application.templates() if ref in application.workloads or ref.kind == "Job")
+
+
+def _unloaded(templates: Iterable[Object], directory: Path) -> list[str]:
     registry = Registry(find_images(directory))
-    templates = (
-        template for ref, template in application.templates() if ref in application.workloads or ref.kind == "Job"
-    )
     images = dict.fromkeys(image for template in templates for image in views.images(template))
     return [image for image in images if (name := _reference(image)) is None or registry.find(name) is None]
-
-
-def _only_named_alike(application: Application) -> set[str]:
-    """Returns the images of other registries that have the name of a built-in one, but not its port."""
-    found = set()
-    for container in (each for workload in application.workloads.values() for each in workload.lasting_containers):
-        if may_be_own(container["image"]) and claims_other_ports(container):
-            found.add(container["image"])
-    return found
 
 
 def _is_built_in(image: str) -> bool:

@@ -13,6 +13,7 @@ _PIDFD_OPEN, _CLOSE_RANGE = 434, 436
 _RENAMEAT2, _CWD = 276 if os.uname().machine == "aarch64" else 316, -100
 _MFD_CLOEXEC = 1
 _CLOCK_MONOTONIC = 1
+_IN_CLOSE = 0x18
 
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -67,6 +68,15 @@ def timerfd_create() -> int:
 
 def set_timer(timer: int, seconds: float) -> None:
     _checked(libc.timerfd_settime(timer, 0, (ctypes.c_long * 4)(0, 0, *divmod(int(seconds * 1e9), 10**9)), None))
+
+
+def inotify_init() -> int:
+    return _checked(libc.inotify_init1(os.O_CLOEXEC | os.O_NONBLOCK))
+
+
+def notify_of_close(inotify: int, fd: int) -> int:
+    """Returns a watch for which `inotify` has an event when the last descriptor of this socket is closed."""
+    return _checked(libc.inotify_add_watch(inotify, b"/proc/self/fd/%d" % fd, _IN_CLOSE))
 
 
 def _checked(result: int) -> int:

@@ -2,9 +2,10 @@
 
     program {node, mode, revision, whole, set, removed, objects, lab?, cluster?}    from a proxy (programmer.py)
     balancers {balancers}                                           from the cloud (nodes/_cloud/balancers.py)
-    pods {pods: [origin]}   unreached {why}                         from the interceptor
+    pods {pods: [origin], cookie}   unreached {why}                 from the interceptor
     poweroff {machine}   off {machines}                             from it too; `off` has all that lack power now
-    open {protocol, from: ip, to: [ip, port], port?, workload?} -> {port, handshake, ip?} to connect to, or {errno}
+    open {protocol, from: ip, to: [ip, port], port?, workload?} -> {errno}, or where to connect:
+        {port, handshake, ip?, cookie?, leaves?}
     dials {protocol, from, to, workload}    says, on a private network, that a workload's client is about to connect
     expect {protocol, from, to, port, host, confined}    says the same of a host; on loopback `open` takes the last two
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
@@ -332,6 +333,8 @@ class DataPath:
         return Claim(f"pod/{to_pod[0].pod}", address, ip) if to_pod else Claim(f"svc/{service}", address, ip, is_served)
 
     def _pods(self, message: Message) -> None:
+        if self._fabric is None:
+            self._wire.cookie = message["cookie"]
         for pod in message["pods"]:
             self._router.add_pod(End(pod["ip"], pod["machine"], pod["pod"]))
             self._note_unreached(pod["unreached"])
@@ -386,7 +389,7 @@ class DataPath:
         reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
         own = to.ip == source.ip and not self._router.is_service(to)
         if reply or own or (leaves and self._router.may_leave(source, to)):
-            return {"port": local_port(to.port)}
+            return {"port": local_port(to.port), "leaves": leaves and not reply}
         if workload := message.get("workload"):
             self._router.contacts.note_client(workload, source.machine, f"{to.ip}:{to.port}")
         try:
@@ -402,6 +405,8 @@ class DataPath:
             return {"ip": listener.address.ip, "port": listener.port}
         if "port" in message:
             listener.origins[message["port"]] = source.ip
+        if to.protocol == "UDP":
+            return {"port": listener.port, "cookie": self._wire.cookie}
         return {"port": listener.port, "handshake": handshake}
 
     def _dials(self, message: Message) -> None:

@@ -5,6 +5,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Protocol
 
+from cluster._world.proc.network import cookies
 from nodes._network.datapath.dns_faults import wrong_answer
 from nodes._network.datapath.listeners import Listener, Listeners, open_socket
 from nodes._network.datapath.relay import CHUNK, Readers
@@ -39,13 +40,14 @@ class Entry(Protocol):
 class _AtListener:
     listener: Listener
     listeners: Listeners
+    cookie: bytes
 
     @property
     def address(self) -> ServiceAddress:
         return self.listener.address
 
     def answer(self, data: bytes, client: SocketAddress) -> None:
-        self.listener.sock.sendto(data, client)
+        self.listener.sock.sendmsg([data], cookies.controls(self.cookie, client[0]), 0, client)
 
     def refuse(self, client: SocketAddress) -> None:
         self.listeners.refuse(self.listener, client)
@@ -96,10 +98,11 @@ class Datagrams:
 
     def _from_listener(self, listener: Listener) -> None:
         with suppress(OSError):
-            data, client = listener.sock.recvfrom(CHUNK)
+            data, options, _, client = listener.sock.recvmsg(CHUNK, cookies.ROOM)
             ip = client[0] if client[0] in self._router.pods else listener.origins.get(client[1], client[0])
-            if ip := self._wire.visitor(listener, client, ip):
-                self.receive(_AtListener(listener, self.listeners), client, ip, data)
+            if cookies.is_in(self._wire.cookie, options) or self._wire.accounts.is_ours(listener.sock, client):
+                entry = _AtListener(listener, self.listeners, self._wire.cookie)
+                self.receive(entry, client, self._wire.visitor(listener, ip), data)
 
     def receive(self, entry: Entry, client: SocketAddress, ip: str, data: bytes) -> None:
         """Takes a datagram from the socket `client`, which belongs to the pod or machine with the address `ip`."""

@@ -45,6 +45,8 @@ def listen(address: ServiceAddress, port: int, backlog: int = BACKLOG, ip: str =
         sock.bind((ip or address.ip, port))
         if address.protocol == "TCP":
             sock.listen(backlog)
+        else:
+            sock.setsockopt(socket.IPPROTO_IP, socket.IP_RECVOPTS, 1)
     except OSError:
         sock.close()
         raise

@@ -9,9 +9,10 @@ from collections.abc import Callable, Collection, Sequence
 from functools import partial
 
 from cluster._world.faults import HalfOpen
+from cluster._world.proc.network.sockets import reset
 from nodes._network.datapath.http_faults import Aborted, HttpFilter
 from nodes._network.datapath.shaping import BACK, FORTH, Flow, Stream
-from nodes._network.datapath.silence import Silence, reset, set_probing
+from nodes._network.datapath.silence import Silence, set_probing
 
 CHUNK = 64 * 1024
 WINDOW = 512 * 1024

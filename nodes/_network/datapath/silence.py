@@ -11,6 +11,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
+from cluster._world.proc.network.sockets import reset
+
 Mute = Callable[[socket.socket, bool], None]
 MAX_ABANDONED = 8192
 """Connections whose other end is lost. Beyond it the oldest is reset."""
@@ -19,13 +21,6 @@ _IP_MINTTL, _SO_MEMINFO = 21, 55
 _UNREACHED_TTL = 255
 """Linux discards a segment with a lower TTL before TCP sees it. Unlike a socket filter, that needs no privilege."""
 _DROPS = struct.Struct("32xI")
-
-
-def reset(sock: socket.socket) -> None:
-    """Close it so that its peer gets a RST."""
-    if sock.fileno() >= 0:
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        sock.close()
 
 
 def set_probing(sock: socket.socket, is_on: bool) -> None:

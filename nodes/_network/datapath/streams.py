@@ -16,12 +16,13 @@ from functools import partial
 from cluster._base.address_plan import is_private
 from cluster._base.cluster_names import split
 from cluster._world.proc.network.ports import is_taken, local_port
+from cluster._world.proc.network.sockets import reset
 from nodes._network.datapath.http_faults import filters, rules_on
 from nodes._network.datapath.listeners import Listener, Listeners, listen, open_socket
 from nodes._network.datapath.relay import Readers, Relay
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
 from nodes._network.datapath.shaping import BACK, FORTH, SYN_RETRIES, Flow, TrafficFaults
-from nodes._network.datapath.silence import Silence, reset
+from nodes._network.datapath.silence import Silence
 from nodes._network.datapath.wire import Wire
 from nodes.proxy.table import ServiceAddress
 
@@ -162,10 +163,11 @@ class Streams:
             self._readers.remove(listener.sock)
             self._loop.call_later(0.1, self._accept_again, listener)
             return
-        ip = self._wire.visitor(listener, (ip, port), listener.origins.pop(port, ip))
-        if not ip:
+        source = listener.origins.pop(port, ip)
+        has_asked = bool(self._expected.get((listener.address, source)))  # it may have sent all and closed by now
+        if not self._wire.accounts.is_ours(listener.sock, (ip, port), if_gone=has_asked):
             reset(client)
-        elif expected := self._expected.get((listener.address, ip)):
+        elif expected := self._expected.get((listener.address, ip := self._wire.visitor(listener, source))):
             attempt = expected.popleft()
             attempt.client = client
             self.establish(attempt)
@@ -206,13 +208,17 @@ class Streams:
 
     def _pass_gate(self, attempt: Attempt, gate: socket.socket) -> None:
         try:
-            attempt.client = gate.accept()[0]
+            client, address = gate.accept()
         except BlockingIOError:
             return
         except OSError:
             self.give_up(attempt)
         else:
-            self.establish(attempt)
+            if self._wire.accounts.is_ours(gate, address, if_gone=True):
+                attempt.client = client
+                self.establish(attempt)
+            else:
+                reset(client)
 
     def establish(self, attempt: Attempt) -> None:
         """Begins to relay for an attempt whose client has been accepted."""

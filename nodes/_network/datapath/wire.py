@@ -9,6 +9,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Protocol
 
+from cluster._world.proc.network import cookies
+from cluster._world.proc.network.accounts import Accounts
 from cluster._world.proc.network.ports import bind_source, local_port
 from cluster._world.proc.network.sockets import SocketAddress
 from nodes._network.datapath.listeners import Listener, open_socket
@@ -32,11 +34,14 @@ class Wire:
     def __init__(self, readers: Readers) -> None:
         self.reply_addresses: set[SocketAddress] = set()
         """What servers see as their clients. A datagram to one of these is on the data path already."""
+        self.accounts = Accounts()
+        self.cookie = b""
+        """The interceptor's, by which pods' sockets know our packets. A private network has none."""
         self._readers = readers
 
     def dial(self, route: Route, client_port: int = 0) -> socket.socket:
         """Begins a TCP connection to the route's server. Raises OSError if it has failed already."""
-        return dial_on_machine(route.seen_as.ip, (route.hops[-1].ip, local_port(route.port)))
+        return dial_on_machine(route.seen_as.ip, (route.hops[-1].ip, local_port(route.port)), self.cookie)
 
     def channel(self, route: Route, client_port: int, on_reply: OnReply) -> Channel:
         """Raises OSError."""
@@ -49,15 +54,16 @@ class Wire:
         """Returns the address at which the programs of the machine reach this port of a Service, or "" for none."""
         return address.ip if address.ip.startswith("127.") else ""
 
-    def visitor(self, listener: Listener, client: SocketAddress, ip: str) -> str:
-        """Returns the address that a client from `ip` has in the cluster, or "" if it may not enter."""
+    def visitor(self, listener: Listener, ip: str) -> str:
+        """Returns the address that a client from `ip` has in the cluster."""
         return ip
 
     def _channel_on_machine(self, source: str, server: SocketAddress, on_reply: OnReply) -> Channel:
         sock = open_socket("UDP")
         try:
             sock.bind((source, 0))
-            sock.connect(server)
+            if error := cookies.connect(sock, server, self.cookie):
+                raise OSError(error, "")
         except OSError:
             sock.close()
             raise
@@ -86,22 +92,22 @@ class _SocketChannel:
                 self._on_reply(None)
 
 
-def dial_on_machine(source: str, server: SocketAddress) -> socket.socket:
+def dial_on_machine(source: str, server: SocketAddress, cookie: bytes = b"") -> socket.socket:
     """With the `source` "" the kernel chooses one."""
     sock = open_socket("TCP")
     try:
         if source:
             bind_source(sock, source)
-        begin_connecting(sock, server)
+        begin_connecting(sock, server, cookie)
     except OSError:
         sock.close()
         raise
     return sock
 
 
-def begin_connecting(sock: socket.socket, server: SocketAddress) -> None:
+def begin_connecting(sock: socket.socket, server: SocketAddress, cookie: bytes = b"") -> None:
     """Raises OSError if it has failed already. Within one machine a refusal is usually there at once."""
-    error = sock.connect_ex(server)
+    error = cookies.connect(sock, server, cookie) if cookie else sock.connect_ex(server)
     if error == errno.EINPROGRESS:
         error = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
     if error:

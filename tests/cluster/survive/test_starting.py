@@ -3,6 +3,8 @@
 import pytest
 
 from cluster._base.errors import UsageError
+from cluster._containers.images.catalogue import CATALOGUE
+from cluster._containers.images.reference import Reference
 from cluster._survive.application.intake import take_in
 from cluster._survive.application.options import Options
 from cluster._survive.application.placement import HOSTNAME, REQUIRED
@@ -63,11 +65,24 @@ def test_an_ingress_without_rules_is_left_out_with_a_note():
     assert take_in(given)[1] == ["Left out, because Kubernetes refuses an Ingress without rules: Ingress web."]
 
 
-def test_no_built_in_program_runs_in_place_of_an_own_image_with_another_port(tmp_path, monkeypatch):
+@pytest.mark.parametrize("image", CATALOGUE)
+def test_no_command_of_a_manifest_runs_unless_its_image_is_loaded_or_the_user_asks(image, tmp_path, monkeypatch):
     monkeypatch.setattr(world, "_obstacle", lambda: "")
-    mirrored = {"image": OWN["image"], "ports": [{"containerPort": 80}]}
-    worlds = [world.choose_world(application(deployment(container=each)), "", tmp_path)[0] for each in (OWN, mirrored)]
-    assert worlds == ["sim", "proc"]
+    monkeypatch.setattr(world, "require_linux", lambda *_, **__: None)
+    loaded = {Reference.parse(OWN["image"])}
+    monkeypatch.setattr(world.Registry, "find", lambda self, name: name if name in loaded else None)
+    pod = {"spec": {"restartPolicy": "Never", "containers": [{"name": "job", "image": image, "command": ["true"]}]}}
+    nightly = obj(
+        "batch/v1", "CronJob", "nightly", spec={"schedule": "@daily", "jobTemplate": {"spec": {"template": pod}}}
+    )
+    both = application(deployment(container={"image": image})), application(deployment(container=OWN), nightly)
+
+    def worlds(wanted):
+        return [world.choose_world(each, wanted, tmp_path)[0] for each in both]
+
+    assert (worlds(""), worlds("proc")) == (["sim", "sim"], ["proc", "proc"])
+    loaded.add(Reference.parse(image))
+    assert worlds("") == ["proc", "proc"]
 
 
 def test_a_stated_use_chooses_the_simulator(tmp_path):

@@ -7,6 +7,8 @@
     port 53 outside the cluster  the pod's name server, if it has one
     any other address            where the data path says (nodes/_network/datapath/component.py has the protocol)
 
+Other accounts reach none of a pod's sockets (guards.py, unix_sockets.py).
+
 It runs in the fork server, and in `run-on`. Neither may stand still while the data path does, so a call is carried out
 by a generator, which yields its questions to the data path and is resumed with the answers.
 
@@ -28,7 +30,8 @@ from typing import NamedTuple
 
 from cluster._base.address_plan import is_private
 from cluster._base.addresses import DNS_PORT
-from cluster._world.proc.network import seccomp, sockets
+from cluster._world.proc.network import cookies, seccomp, sockets
+from cluster._world.proc.network.guards import Guards
 from cluster._world.proc.network.link import TIMEOUT as TIMEOUT
 from cluster._world.proc.network.link import UNREACHABLE, Link
 from cluster._world.proc.network.localhost import PRIVATE, Localhost, is_localhost
@@ -39,6 +42,7 @@ from cluster._world.proc.network.sockets import MAPPED as MAPPED
 from cluster._world.proc.network.sockets import MAX_DATAGRAM as MAX_DATAGRAM
 from cluster._world.proc.network.sockets import SocketAddress as SocketAddress
 from cluster._world.proc.network.sockets import in_family, own_address
+from cluster._world.proc.network.unix_sockets import UnixSockets
 from cluster._world.proc.supervisor.control_protocol import Message
 
 type _Asking[T] = Generator[Message, Message, T]
@@ -74,6 +78,7 @@ class _Caller:
     origin: Origin
     localhost: Localhost | None
     other: Callable[[SystemCall], None] | None
+    unix: UnixSockets | None = None
     waiting: set[_Asking[int | None]] = field(default_factory=set)
     next_id: int | None = None
     interrupted: bool = False
@@ -81,10 +86,17 @@ class _Caller:
 
 
 class _Target(NamedTuple):
-    """Where a call really goes. `source`: the address that its datagram must seem to come from, if any."""
+    """Where a call really goes. `source`: the address that its datagram must seem to come from, if any. `cookie`:
+    what it needs to be let in there. `leaves`: that is outside of the cluster, so answers have no cookie."""
 
     address: SocketAddress
     source: str = ""
+    cookie: bytes = b""
+    leaves: bool = False
+
+    def is_just(self, to: SocketAddress) -> bool:
+        """Returns whether the kernel can carry out a call to `to` as it is."""
+        return self.address == to and not self.source and not self.cookie
 
 
 class Interceptor:
@@ -101,9 +113,15 @@ class Interceptor:
         self._unreached: set[str] = set()
         self._off: set[str] = set()
         self._link = Link(selector, path, self._greeting)
+        self._cookie = cookies.new_cookie()
+        self._guards = Guards(selector, self._cookie)
 
     def add(
-        self, origin: Origin, listener: int | None, other: Callable[[seccomp.SystemCall], None] | None = None
+        self,
+        origin: Origin,
+        listener: int | None,
+        other: Callable[[seccomp.SystemCall], None] | None = None,
+        unix: UnixSockets | None = None,
     ) -> None:
         """Begins to answer a listener's calls. `other` answers those that are not about sockets, if the filter has
         any."""
@@ -111,7 +129,7 @@ class Interceptor:
             self._announce(origin)
         if listener is not None:
             localhost = self._localhosts.setdefault(origin.ip, Localhost(origin.ip)) if origin.pod else None
-            caller = self._callers[listener] = _Caller(origin, localhost, other)
+            caller = self._callers[listener] = _Caller(origin, localhost, other, unix)
             self._selector.register(listener, selectors.EVENT_READ, partial(self._serve, listener, caller))
 
     def announce_pods(self) -> None:
@@ -132,6 +150,7 @@ class Interceptor:
     def close(self) -> None:
         """Closes only descriptors, so a forked child may call it."""
         self._link.close()
+        self._guards.close()
         while self._callers:
             self._forget(next(iter(self._callers)))
         while self._localhosts:
@@ -148,10 +167,10 @@ class Interceptor:
     def _announce(self, origin: Origin) -> None:
         if self._pods.get(origin.ip) != origin:
             self._pods[origin.ip], self._announces = origin, True
-            self._link.tell({"op": "pods", "pods": [asdict(origin)]})
+            self._link.tell({"op": "pods", "pods": [asdict(origin)], "cookie": self._cookie})
 
     def _greeting(self) -> list[Message]:
-        pods = {"op": "pods", "pods": [asdict(origin) for origin in self._pods.values()]}
+        pods = {"op": "pods", "pods": [asdict(origin) for origin in self._pods.values()], "cookie": self._cookie}
         unreached = ({"op": "unreached", "why": why} for why in self._unreached)
         return [self._machines_off(), *([pods] if self._announces else []), *unreached]
 
@@ -203,6 +222,8 @@ class Interceptor:
         try:
             if call.name == "getsockopt":
                 return _report_lost_connect(call)
+            if call.name == "listen":
+                return self._listen(call, caller)
             headers = sockets.read_headers(call) if call.name in ("sendmsg", "sendmmsg") else []
             if call.name in ("bind", "connect", "sendto"):
                 names = [call.arguments[4:6] if call.name == "sendto" else call.arguments[1:3]]
@@ -210,7 +231,7 @@ class Interceptor:
                 names = [header[:2] for header in headers]
             addresses = [sockets.read_address(call, *name) for name in names]
             if not any(address and (address[1] or call.name == "bind") for address in addresses):
-                return None
+                return caller.unix.lead(call, *names[0]) if caller.unix and names else None
             sock = call.socket()
         except PermissionError:
             self._note_unreached(f"a program of {caller.origin.pod or caller.origin.machine} forbids ptrace")
@@ -226,7 +247,7 @@ class Interceptor:
                 if (to := addresses[0]) is None:
                     return None
                 if call.name == "bind":
-                    return _bind(sock, to, caller)
+                    return self._bind(sock, to, caller)
                 if call.name == "sendto" and sock.type == socket.SOCK_DGRAM:
                     return (yield from self._send_to(call, sock, to, caller))
                 return (yield from self._connect(call, sock, to, caller))
@@ -244,6 +265,30 @@ class Interceptor:
             self._link.tell({**_open_request(origin, _PROTOCOLS[sock.proto], *to), "op": "dials"})
         return False
 
+    def _bind(self, sock: socket.socket, address: SocketAddress, caller: _Caller) -> int | None:
+        self._guards.follow_closings()
+        receives = caller.localhost is not None and sock.type == socket.SOCK_DGRAM
+        if receives:
+            self._guards.filter(sock)
+        result = _bind(sock, address, caller)
+        if receives and result == 0 and address[1] and _is_unicast(address[0]):
+            self._guards.receive(sock)
+        return result
+
+    def _listen(self, call: SystemCall, caller: _Caller) -> int | None:
+        if caller.localhost is None:
+            return None
+        with call.socket() as sock:
+            if not self._has_to_lead(call, sock, None, caller.origin) or sock.type != socket.SOCK_STREAM:
+                return None
+            try:
+                if not own_address(sock)[1]:
+                    caller.localhost.bind(sock, own_address(sock)[0], 0)
+                self._guards.listen(sock, min(call.arguments[1] & 0xFFFFFFFF, 0x7FFFFFFF))
+            except OSError as error:
+                return _failure(error)
+        return 0
+
     def _note_unreached(self, why: str) -> None:
         if why not in self._unreached:
             self._link.tell({"op": "unreached", "why": why})
@@ -258,14 +303,12 @@ class Interceptor:
         if sock.type == socket.SOCK_STREAM and not sockets.is_closed(sock):
             return None  # it asks how its earlier connect has ended
         target = yield from self._destination(sock, to, caller, connects=True)
-        if target.address == to:
+        if sock.type == socket.SOCK_DGRAM and caller.localhost is not None and own_address(sock)[1]:
+            self._guards.filter(sock, target.address if target.leaves else None)  # or the kernel keeps out others
+        if target.is_just(to) and (sock.type == socket.SOCK_STREAM or not sockets.has_peer(sock)):
             return None
-        blocking = os.get_blocking(sock.fileno())
-        os.set_blocking(sock.fileno(), False)
-        try:
-            error = sock.connect_ex(in_family(sock, target.address))
-        finally:
-            os.set_blocking(sock.fileno(), blocking)
+        with sockets.without_blocking(sock) as blocking:
+            error = cookies.connect(sock, target.address, target.cookie)
         # On a socket that is connecting the kernel ignores the caller's address, waits for the result, and sends.
         if blocking and error == errno.EINPROGRESS:
             return None
@@ -275,7 +318,7 @@ class Interceptor:
         self, call: SystemCall, sock: socket.socket, to: SocketAddress, caller: _Caller
     ) -> _Asking[int | None]:
         target = yield from self._datagram_target(sock, to, caller)
-        if target == _Target(to):
+        if target is not None and target.is_just(to):
             return None
         sent = _send(sock, sockets.read_buffers(call, [(call.arguments[1], call.arguments[2])]), [], call, target)
         if target is not None and to[1] == DNS_PORT and _flags(call) == socket.MSG_NOSIGNAL:
@@ -298,7 +341,7 @@ class Interceptor:
             try:
                 if to is not None and to not in targets:
                     targets[to] = yield from self._datagram_target(sock, to, caller)
-                if to is not None and len(headers) == 1 and targets[to] == _Target(to):
+                if to is not None and len(headers) == 1 and (target := targets[to]) and target.is_just(to):
                     return None
                 data, controls = sockets.read_message(call, header)
                 if to is None:
@@ -316,23 +359,28 @@ class Interceptor:
 
     def _datagram_target(self, sock: socket.socket, to: SocketAddress, caller: _Caller) -> _Asking[_Target | None]:
         """Returns where a datagram goes, or None if it is lost: a network gives its sender no error for that."""
+        if caller.localhost is not None:
+            self._guards.filter(sock)
         try:
-            return (yield from self._destination(sock, to, caller, connects=False))
+            target = yield from self._destination(sock, to, caller, connects=False)
         except OSError as error:
             if error.errno in (errno.ECONNREFUSED, UNREACHABLE["errno"]):
                 return None
             raise
+        if caller.localhost is not None and target.leaves:
+            self._guards.filter(sock, target.address)
+        return target
 
     def _destination(self, sock: socket.socket, to: SocketAddress, caller: _Caller, connects: bool) -> _Asking[_Target]:
         origin, localhost = caller.origin, caller.localhost
         ip, port = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(to[0], to[0]), to[1]
         local = is_localhost(ip) or (ip.startswith(PRIVATE) and not ip.startswith(_OF_THE_MACHINE))
         if local and localhost is not None and (target := _in_pod(sock, ip, local_port(port), localhost, connects)):
-            return target
+            return target._replace(cookie=self._cookie)
         if port == DNS_PORT and origin.nameserver and (local or not ip.startswith("127.")):
             ip = origin.nameserver
         elif local:
-            return _Target(self._beyond_pod(sock, ip, port, caller, connects))
+            return self._beyond_pod(sock, ip, port, caller, connects)
         leaves = not ip.startswith("127.") or ip.startswith(_OF_THE_MACHINE)
         request = _open_request(origin, _PROTOCOLS[sock.proto], ip, port)
         if not leaves:
@@ -346,26 +394,29 @@ class Interceptor:
             sockets.allow_ipv4(sock)
             return _Target((answer["ip"], answer["port"]))
         if ip.startswith(_OF_THE_MACHINE):
-            return _Target((f"127.0.{ip.removeprefix(PRIVATE)}", port))
-        return _Target((ip, port if leaves else answer["port"]))
+            return _Target((f"127.0.{ip.removeprefix(PRIVATE)}", port), leaves=True)
+        if leaves or answer.get("leaves"):
+            return _Target((ip, port if leaves else answer["port"]), leaves=True)
+        is_own = ip == origin.ip and localhost is not None
+        return _Target((ip, answer["port"]), cookie=self._cookie if is_own else answer.get("cookie", b""))
 
-    def _beyond_pod(self, sock: socket.socket, ip: str, port: int, caller: _Caller, connects: bool) -> SocketAddress:
+    def _beyond_pod(self, sock: socket.socket, ip: str, port: int, caller: _Caller, connects: bool) -> _Target:
         """Returns where an address of localhost leads at which the caller's pod has no socket."""
         origin, localhost, real = caller.origin, caller.localhost, local_port(port)
         datagrams = sock.type == socket.SOCK_DGRAM
         private = not is_localhost(ip) or any(each.exposes(sock.type, ip, port) for each in self._localhosts.values())
         if datagrams and not private and own_address(sock)[0] == origin.ip and port in ephemeral_ports():
-            return ip, port  # a server of the pod answers a client on the machine, which it has seen as 127.0.0.1
+            return _Target((ip, port))  # a server of the pod answers a client that it has seen as 127.0.0.1
         early = datagrams and connects and localhost is not None
         if not origin.contained and not private and not (localhost and localhost.uses(sock.type, real)):
             if is_taken(sock.type, (origin.ip, real)) and not sockets.only_ipv6(sock):
-                return origin.ip, real
+                return _Target((origin.ip, real))
             if real != port and is_taken(sock.type, ("127.0.0.1", real)):
-                return ip, real
+                return _Target((ip, real), leaves=True)
             if not early or is_taken(sock.type, (ip, port)):
-                return ip, port
+                return _Target((ip, port), leaves=True)
         if localhost and early and not is_taken(sock.type, (origin.ip, real)) and sockets.allow_ipv4(sock):
-            return localhost.expect(sock, real)
+            return _Target(localhost.expect(sock, real), cookie=self._cookie)
         raise OSError(errno.ECONNREFUSED, "")
 
 
@@ -397,7 +448,7 @@ def _bind(sock: socket.socket, address: SocketAddress, caller: _Caller) -> int |
         localhost.bind(sock, ip, port)
     elif not port:
         return None
-    elif origin.contained and not ip_address(ip).is_multicast and ip != "255.255.255.255":
+    elif origin.contained and _is_unicast(ip):
         raise OSError(errno.EADDRNOTAVAIL, "")
     elif ip in ANY and sockets.only_ipv6(sock):
         sock.bind(("::1", 0))  # machines have no IPv6 address, and must not take the port from each other
@@ -406,6 +457,10 @@ def _bind(sock: socket.socket, address: SocketAddress, caller: _Caller) -> int |
     else:
         return None
     return 0
+
+
+def _is_unicast(ip: str) -> bool:
+    return not ip_address(ip).is_multicast and ip != "255.255.255.255"
 
 
 def _bind_client(sock: socket.socket, origin: Origin, connects: bool) -> None:
@@ -426,6 +481,7 @@ def _send(
     if target is None:
         return len(data)
     controls = [*controls, sockets.sent_from(target.source)] if target.source else controls
+    controls = [*controls, *cookies.controls(target.cookie, target.address[0])]
     return sock.sendmsg([data], controls, _flags(call) | socket.MSG_DONTWAIT, in_family(sock, target.address))
 
 

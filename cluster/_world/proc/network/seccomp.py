@@ -35,14 +35,16 @@ class _Numbers(NamedTuple):
     getsockopt: int = 0
     read_memory: int = 0
     write_memory: int = 0
+    listen: int = 0
 
 
 _MACHINES = {
-    "x86_64": _Numbers(0xC000003E, 317, 49, 42, 44, 46, 307, 55, 310, 311),
-    "aarch64": _Numbers(0xC00000B7, 277, 200, 203, 206, 211, 269, 209, 270, 271),
+    "x86_64": _Numbers(0xC000003E, 317, 49, 42, 44, 46, 307, 55, 310, 311, 50),
+    "aarch64": _Numbers(0xC00000B7, 277, 200, 203, 206, 211, 269, 209, 270, 271, 201),
 }
 _NUMBERS = _MACHINES.get(os.uname().machine, _Numbers())
-_NAMES = {getattr(_NUMBERS, name): name for name in ("bind", "connect", "sendto", "sendmsg", "sendmmsg", "getsockopt")}
+_ON_SOCKETS = ("bind", "listen", "connect", "sendto", "sendmsg", "sendmmsg", "getsockopt")
+_NAMES = {getattr(_NUMBERS, name): name for name in _ON_SOCKETS}
 _IO_URING_SETUP, _PIDFD_OPEN, _PIDFD_GETFD = 425, 434, 438
 _PIDFD_THREAD = 0o200
 _PR_SET_NO_NEW_PRIVS = 38
@@ -53,6 +55,8 @@ _RECEIVE, _SEND, _ID_VALID, _SET_FLAGS = 0xC0502100, 0xC0182101, 0x40082102, 0x4
 _CONTINUE = _SYNC_WAKE_UP = 1
 _NOTIFICATION = struct.Struct("QIIiIQ6Q")
 _IOVEC = struct.Struct("QQ")
+_SHORTEST_NAME = 3
+"""The bytes of a unix socket's address."""
 _UNTAGGED = 2**56 - 1
 """The highest byte of a pointer may be a tag."""
 UNINTERCEPTED = 0x40000800
@@ -141,12 +145,13 @@ def _filter(more: Sequence[int], sockets: bool) -> list[tuple[int, int, int, int
         return load, 0, 0, 16 + 8 * index
 
     def with_address(length: int) -> list[tuple[int, int, int, int]]:
-        return [argument(length), (at_least, 0, 1, 16), wait, allow]
+        return [argument(length), (at_least, 0, 1, _SHORTEST_NAME), wait, allow]
 
     on_sockets = {
         _NUMBERS.sendto: with_address(5),
         _NUMBERS.bind: with_address(2),
         _NUMBERS.connect: with_address(2),
+        _NUMBERS.listen: [wait],
         # A filter cannot look into memory, where these two have their addresses.
         _NUMBERS.sendmsg: [argument(2), (equal, 1, 0, UNINTERCEPTED), wait, allow],
         _NUMBERS.sendmmsg: [wait],

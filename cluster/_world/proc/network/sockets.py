@@ -1,10 +1,12 @@
 """Addresses and messages as system calls have them in memory, and facts about an intercepted socket."""
 
 import errno
+import os
 import select
 import socket
 import struct
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 from cluster._world.proc.network.seccomp import SystemCall
@@ -122,9 +124,27 @@ def allow_ipv4(sock: socket.socket) -> bool:
     return False
 
 
+@contextmanager
+def without_blocking(sock: socket.socket) -> Iterator[bool]:
+    """Yields whether its program has made the socket a blocking one."""
+    blocking = os.get_blocking(sock.fileno())
+    os.set_blocking(sock.fileno(), False)
+    try:
+        yield blocking
+    finally:
+        os.set_blocking(sock.fileno(), blocking)
+
+
 def is_closed(sock: socket.socket) -> bool:
     """Returns whether a TCP socket is neither connected nor connecting."""
     return sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] == _TCP_CLOSE
+
+
+def reset(sock: socket.socket) -> None:
+    """Close it so that its peer gets a RST."""
+    if sock.fileno() >= 0:
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        sock.close()
 
 
 def has_peer(sock: socket.socket) -> bool:

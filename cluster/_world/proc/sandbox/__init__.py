@@ -5,8 +5,9 @@
     namespaces    makes and joins namespaces, and gives the program its user
     rootfs        mounts a container's root, its devices and its volumes
     served        fetches a volume from the server that has it
-    machine_root  the root of a built-in image: the machine's files, which it cannot change
+    machine_root  the root of a built-in image: the machine's system folders, which it cannot change
     identity      lets a program that seems to be root change its user
+    landlock      confines a process without namespaces to what it was given, and `confined_calls` does the rest
     support       says whether this machine allows all that
 
 Every user namespace here maps exactly one id, that of the user who runs the cluster. The outer one owns the mounts. The

@@ -20,7 +20,7 @@ _CWD, _EMPTY_PATH, _RECURSIVE = -100, 0x1000, 0x8000
 _MS_REC, _MS_PRIVATE, _MNT_FORCE, _MNT_DETACH = 0x4000, 0x40000, 1, 2
 _CLONE_VM, _CLONE_FILES = 0x100, 0x400
 _STACK = ctypes.create_string_buffer(1 << 14)
-_PR_SET_PDEATHSIG, _PR_CAPBSET_DROP = 1, 24
+_PR_SET_PDEATHSIG, _PR_CAPBSET_DROP, _PR_SET_NO_NEW_PRIVS = 1, 24, 38
 
 
 @contextmanager
@@ -126,6 +126,10 @@ def limit_capabilities(bound: int, *, keep: bool) -> None:
             break  # the kernel knows no more
     held = bound if keep else 0
     syscall(_CAPSET, struct.pack("Ii", 0x20080522, 0), struct.pack("6I", held, held, 0, 0, 0, 0))
+
+
+def forbid_new_privileges() -> None:
+    _prctl(_PR_SET_NO_NEW_PRIVS, 1)
 
 
 def die_with_parent() -> None:

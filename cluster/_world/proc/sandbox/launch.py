@@ -30,8 +30,8 @@ from typing import NoReturn
 from cluster._base.durable import never_remake
 from cluster._world.proc.netns.entering import enter_pod
 from cluster._world.proc.network import seccomp
-from cluster._world.proc.sandbox import identity, kernel, namespaces, rootfs
-from cluster._world.proc.sandbox.spec import Sandbox
+from cluster._world.proc.sandbox import confined_calls, identity, kernel, landlock, namespaces, rootfs
+from cluster._world.proc.sandbox.spec import Confinement, Sandbox
 from cluster._world.proc.supervisor.os_process import command_signals, default_signals, die_with, set_process_name
 from cluster._world.proc.syscalls import close_all_but, pidfd_open, syscall
 
@@ -56,6 +56,7 @@ class Program:
     intercept: bool = True
     before: Callable[[], None] | None = None
     """Runs in the new process, if that is in no container."""
+    confinement: Confinement | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,6 +200,8 @@ class _Child:
             if program.before is not None:
                 program.before()
             capabilities = self._enter(place, keeper) if place is not None else ()
+            if program.confinement is not None:
+                landlock.confine(program.confinement)
             if program.terminal:
                 fcntl.ioctl(0, termios.TIOCSCTTY, 0)
             with kernel.doing(f"enter the working directory {program.cwd}"):
@@ -268,6 +271,7 @@ class _Child:
         if self._program.intercept and not text:
             try:
                 more = (*identity.CALLS * required, *(SYNC, SYNCFS) * is_served)
+                more += confined_calls.CALLS if self._program.confinement else ()
                 listener = seccomp.install(more, sockets=place is None or place.sandbox.network is None)
             except OSError as error:
                 text = seccomp.explain_refusal(error.errno or errno.EINVAL)

@@ -1,6 +1,6 @@
-"""The root of a container with a built-in image: the machine's files, none of which it can change.
+"""The root of a container with a built-in image: the machine's system folders, none of which it can change.
 
-The container's own folder (`Sandbox.upper`) is the root. A folder of the machine that it lacks is bound into it
+The container's own folder (`Sandbox.upper`) is the root. A system folder that it lacks is bound into it
 read-only. One that it has too is merged by an overlay, which writes into the container's. The kernel refuses an overlay
 over a folder with mounts below it, as / is: there the same two rules are applied one level down.
 """
@@ -15,11 +15,13 @@ from pathlib import Path
 from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.remove_tree import make_accessible
 from cluster._world.proc.sandbox import kernel
-from cluster._world.proc.sandbox.spec import Sandbox
+from cluster._world.proc.sandbox.spec import SYSTEM, Sandbox, is_within
 
 OWN = ("/dev", "/proc", "/run", "/sys", "/tmp")
-"""Folders in which the container sees none of the machine's files."""
-WRITABLE = ("/etc", "/opt", "/usr/local/bin", "/usr/share", "/var/cache", "/var/lib", "/var/log", "/var/tmp")
+EMPTY = ("/home", "/media", "/mnt", "/opt", "/root", "/srv", "/var/cache", "/var/lib", "/var/log", "/var/tmp")
+"""Every image has these folders."""
+LINKS = ("/var/lock", "/var/run")
+WRITABLE = ("/etc", "/usr/local/bin", "/usr/share")
 """Folders in which scripts expect to write. They are made in the container's layer beforehand, because the machine's
 root owns them and an overlay cannot copy up a folder of another owner."""
 
@@ -49,19 +51,28 @@ class _MachineRoot:
     def __init__(self, sandbox: Sandbox) -> None:
         self._sandbox = sandbox
         self._root = os.path.realpath(sandbox.upper)
-        self._hidden = {*OWN, *map(_resolved, sandbox.hidden)}
+        self._hidden = {
+            *(f"/{name}" for name in os.listdir("/") if f"/{name}" not in SYSTEM),
+            *map(_resolved, sandbox.hidden),
+        }
         self._writable = ["/"]
 
     def build(self, cwd: str) -> list[str]:
         parents = (os.path.dirname(path) for path in (*self._hidden, *(bind.target for bind in self._sandbox.binds)))
-        for folder in {*OWN, *map(os.path.realpath, (*WRITABLE, cwd, *parents))}:
+        for folder in {*OWN, *map(os.path.realpath, (*EMPTY, *WRITABLE, cwd, *parents))}:
             self._make_own(folder)
         os.chmod(f"{self._root}/tmp", 0o1777)
-        shown = [path for path in sorted(self._sandbox.shown) if _below(path, self._hidden) and os.path.exists(path)]
-        trees = [(kernel.clone_tree(path, read_only=True), path) for path in shown if not _below(path, shown)]
+        shown = [path for path in self._sandbox.shown if is_within(path, self._hidden) and os.path.exists(path)]
+        shown = [path for path in shown if not _below(path, shown)]
+        links = {path for path in (*LINKS, *shown) if os.path.islink(path)}
+        trees = [(kernel.clone_tree(path, read_only=True), path) for path in shown if path not in links]
         # Trees are cloned before the first is attached: the machine's folder with this root in it would bring them all.
         for tree, path in (*self._split(""), *trees):
             self._attach(tree, path)
+        for path in links:
+            make_subfolder(Path(self._root + path).parent)
+            with suppress(FileExistsError):
+                os.symlink(os.readlink(path), self._root + path)
         # A root has to be a mount. It becomes one last, since an overlay's two folders must lie in the same one.
         kernel.attach(kernel.clone_tree(self._root), self._root)
         return self._writable
@@ -90,8 +101,6 @@ class _MachineRoot:
             with suppress(FileNotFoundError, PermissionError):  # it has just gone, or is of no use to this user
                 if entry.is_symlink():
                     os.symlink(os.readlink(path), own)
-                elif not folder and entry.is_dir() and _has_nothing_to_show(path):
-                    os.mkdir(own)
                 else:
                     trees.append((kernel.clone_tree(path, read_only=True), path))
         return trees
@@ -135,11 +144,3 @@ def _resolved(path: str) -> str:
 
 def _below(path: str, folders: Sequence[str] | set[str]) -> bool:
     return any(path.startswith(f"{folder}/") for folder in folders)
-
-
-def _has_nothing_to_show(folder: str) -> bool:
-    try:
-        with os.scandir(folder) as entries:
-            return next(entries, None) is None
-    except PermissionError:
-        return not os.access(folder, os.X_OK)

@@ -10,9 +10,8 @@ from contextlib import suppress
 from cluster._world.proc.sandbox import kernel
 from cluster._world.proc.sandbox.machine_root import build_machine_root, mount_overlay
 from cluster._world.proc.sandbox.served import fetch_tree
-from cluster._world.proc.sandbox.spec import Bind, Sandbox
+from cluster._world.proc.sandbox.spec import DEVICES, Bind, Sandbox
 
-DEVICES = ("null", "zero", "full", "random", "urandom", "tty")
 LINKS = {
     "fd": "/proc/self/fd",
     "stdin": "/proc/self/fd/0",

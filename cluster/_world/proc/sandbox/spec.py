@@ -1,6 +1,6 @@
 """What a container is to look like. The kubelet sends it to the fork server as plain data."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,10 +14,28 @@ CAPABILITIES = {
 GRANTABLE = {**CAPABILITIES, "NET_ADMIN": 12}
 """What it may do at most, on a private network."""
 
+SYSTEM = ("/bin", "/etc", "/gnu", "/lib", "/lib32", "/lib64", "/libx32", "/nix", "/sbin", "/usr")
+"""The folders of the machine that a container of a built-in image sees. Any other may hold the user's files."""
+DEVICES = ("null", "zero", "full", "random", "urandom", "tty")
+
 SHARED_MEMORY = "/dev/shm"
 """The first bind with this target is the folder that the containers of a pod share as their memory."""
 SHARED_MEMORY_BYTES = 64 << 20
 """containerd gives a pod so much."""
+
+
+def is_within(path: str, folders: Iterable[str]) -> bool:
+    return any(path == folder or path.startswith(f"{folder}/") for folder in folders)
+
+
+@dataclass(frozen=True, slots=True)
+class Confinement:
+    """The real paths that a container without namespaces may use: it reads `shown` except for what is `hidden` in it,
+    and it also changes what is `writable`."""
+
+    shown: tuple[str, ...]
+    hidden: tuple[str, ...]
+    writable: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,8 +79,8 @@ class Bind:
 class Sandbox:
     """A new container, which writes into `upper` and uses the empty folder `work` on the same file system.
 
-    Its root is a stack of `layers`, the lowest first, or without any the machine's files. Of those it does not see the
-    paths in `hidden`, and it sees those in `shown` even if they lie below /tmp or /run. `user` is USER[:GROUP], by
+    Its root is a stack of `layers`, the lowest first, or without any the machine's SYSTEM. Of that it does not see the
+    paths in `hidden`, and it also sees the files, folders and links in `shown`. `user` is USER[:GROUP], by
     name or number. Without a `network` it shares the machine's."""
 
     upper: str

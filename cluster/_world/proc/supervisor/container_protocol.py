@@ -27,7 +27,7 @@ from typing import Any, ClassVar
 
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.sandbox.launch import Keeper
-from cluster._world.proc.sandbox.spec import Sandbox
+from cluster._world.proc.sandbox.spec import Confinement, Sandbox
 from cluster._world.proc.supervisor.control_protocol import Message
 from cluster._world.proc.volumes.mounted import MountedVolume
 
@@ -95,6 +95,8 @@ class StartRequest(Request):
     node_memory: int = 0
     """The bytes that the containers of its machine may use together, or 0 for any amount."""
     oom_score_adj: int = 0
+    confinement: Confinement | None = None
+    """What it may use of the machine, if it has no sandbox."""
 
     @property
     def names(self) -> tuple[str, str]:
@@ -128,6 +130,7 @@ class StartRequest(Request):
             cpu=int(message.get("cpu") or 0),
             node_memory=int(message.get("node_memory") or 0),
             oom_score_adj=int(message.get("oom_score_adj") or 0),
+            confinement=Confinement(**message["confinement"]) if message.get("confinement") else None,
         )
 
 

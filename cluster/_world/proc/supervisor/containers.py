@@ -24,9 +24,11 @@ from cluster._world.proc.layout import NETNS_SOCKET
 from cluster._world.proc.netns.entering import enter_node
 from cluster._world.proc.network.interceptor import Interceptor, Origin
 from cluster._world.proc.network.seccomp import SystemCall
+from cluster._world.proc.network.unix_sockets import UnixSockets
+from cluster._world.proc.sandbox import confined_calls
 from cluster._world.proc.sandbox.identity import Identities
 from cluster._world.proc.sandbox.launch import SYNC, SYNCFS, Launch, Place, Program, describe
-from cluster._world.proc.sandbox.spec import SHARED_MEMORY, Sandbox
+from cluster._world.proc.sandbox.spec import SHARED_MEMORY, Sandbox, is_within
 from cluster._world.proc.supervisor.container_faults import ContainerFaults
 from cluster._world.proc.supervisor.container_logs import ContainerLog
 from cluster._world.proc.supervisor.container_memory import GLANCE, MemoryWatch, machine_memory
@@ -53,7 +55,7 @@ from cluster._world.proc.supervisor.cpu_limits import CpuLimits, delegated_cgrou
 from cluster._world.proc.supervisor.log_timestamps import LogTimestamps
 from cluster._world.proc.supervisor.node_memory import MemoryUse, victims
 from cluster._world.proc.supervisor.os_process import descendants
-from cluster._world.proc.supervisor.strays import MARK, end_strays_of_container
+from cluster._world.proc.supervisor.strays import MARK, end_strays_of_container, first_ancestor, has_filter
 from cluster._world.proc.volumes.memory import empty, files_of
 from cluster._world.proc.volumes.mounted import MountedVolume
 
@@ -298,6 +300,7 @@ class Containers:
             start.rlimits,
             start.terminal,
             self._intercepts(start.origin),
+            confinement=start.confinement,
         )
         try:
             with open(os.devnull, "rb") as nothing:
@@ -325,9 +328,21 @@ class Containers:
         self, origin: Origin | None, listener: int | None, unreached: str, start: StartRequest | None
     ) -> None:
         if self._interceptor is not None and origin is not None:
-            self._interceptor.add(replace(origin, unreached=unreached), listener, partial(self._answer_call, start))
+            other, unix = partial(self._answer_call, start), _unix_sockets(start) if start else None
+            self._interceptor.add(replace(origin, unreached=unreached), listener, other, unix)
+
+    def _is_of_pod(self, start: StartRequest, pid: int) -> bool:
+        """A daemon that has left its container's process tree may be any pod's."""
+        first = first_ancestor(pid, os.getpid())
+        command = self._commands.get(first)
+        container = self._by_pid.get(first) or (command.container if command else None)
+        if container is not None:
+            return container.id.partition("/")[0] == start.id.partition("/")[0]
+        return bool(first) and command is None and has_filter(first)
 
     def _answer_call(self, start: StartRequest | None, call: SystemCall) -> None:
+        if start is not None and start.confinement is not None:
+            return confined_calls.answer(call, start.confinement, partial(self._is_of_pod, start))
         if call.number not in (SYNC, SYNCFS) or start is None:
             return self._identities.answer(call)
         listener = os.dup(call.listener)  # its own is closed if the container ends first
@@ -407,7 +422,11 @@ class Containers:
         id, place = "", None
         if container is not None and (start := container.request) is not None:
             self.faults.check_exec(container)
-            id, origin, program = start.id, start.origin, replace(program, rlimits=start.rlimits)
+            id, origin, program = (
+                start.id,
+                start.origin,
+                replace(program, rlimits=start.rlimits, confinement=start.confinement),
+            )
             place = Place(start.sandbox, inside=container.init) if start.sandbox else None
 
         def ready(pid: int, listener: int | None, unreached: str) -> bool:
@@ -665,6 +684,14 @@ def _descriptors(peer: SelectorConnection) -> Iterator[list[int]]:
     finally:
         for fd in taken:
             os.close(fd)
+
+
+def _unix_sockets(start: StartRequest) -> UnixSockets | None:
+    def may_reach(thread: int, path: bytes) -> bool:
+        return given is None or is_within(confined_calls.real_path(thread, path), (*given.writable, *given.shown))
+
+    given, folder = start.confinement, start.env.get(MARK)
+    return UnixSockets(str(Path(folder).parents[1]), may_reach) if folder else None
 
 
 def _answer(peer: SelectorConnection, request: Message, answer: Message) -> None:

@@ -38,6 +38,26 @@ def end_strays_of_cluster(folder: Path) -> None:
             os.kill(pid, signal.SIGKILL)
 
 
+def first_ancestor(pid: int, below: int) -> int:
+    """Returns the child of `below` that is `pid` or its ancestor, or 0 if there is none."""
+    with suppress(OSError):
+        while (parent := _status(pid, b"PPid")) != below:
+            pid = parent
+        return pid
+    return 0
+
+
+def has_filter(pid: int) -> bool:
+    """Returns whether a process has more seccomp filters than this one, as those of containers have."""
+    with suppress(OSError):
+        return _status(pid, b"Seccomp_filters") > _status(os.getpid(), b"Seccomp_filters")
+    return False
+
+
+def _status(pid: int, field: bytes) -> int:
+    return int(Path(f"/proc/{pid}/status").read_bytes().partition(b"\n%b:" % field)[2].split()[0])
+
+
 def _own_processes() -> list[int]:
     found = []
     for entry in Path("/proc").glob("[0-9]*"):

@@ -8,7 +8,6 @@ Every packet that leaves a pod or a node arrives in the fabric, a namespace whos
     arrivals      says what each packet is, and where it comes from
     handshakes    refuses a SYN, ignores it, or hands it to a listener, so that `connect` behaves as on a network
     wire          reaches servers: in the fabric in the client's name, or on the machine's own network
-    accounts      finds the account behind a connection on the machine's loopback
 
 Each alternative to raw sockets has a drawback. With tproxy the kernel would accept a connection before the data path
 has decided, so `connect` could neither be refused nor hang. With seccomp a pod's own iptables rules would not see the

@@ -9,12 +9,11 @@ import socket
 from dataclasses import dataclass
 from functools import partial
 
-from cluster._world.proc.network.sockets import SocketAddress
+from cluster._world.proc.network.sockets import SocketAddress, reset
 from nodes._network.datapath.private.fabric import Fabric
 from nodes._network.datapath.private.packets import Packet
 from nodes._network.datapath.relay import Readers
 from nodes._network.datapath.routing import End
-from nodes._network.datapath.silence import reset
 from nodes._network.datapath.streams import ARRIVAL_SECONDS, CONNECT_SECONDS, MAX_WAITING, Attempt, Streams
 from nodes.proxy.table import ServiceAddress
 

@@ -5,7 +5,6 @@ that `_on_machine` returns.
 """
 
 import errno
-import os
 import socket
 from dataclasses import dataclass
 from itertools import chain
@@ -24,7 +23,6 @@ from cluster._base.cluster_names import split
 from cluster._world.proc.netns.plumbing import MUTED
 from cluster._world.proc.network.sockets import SocketAddress
 from nodes._network.datapath.listeners import Listener
-from nodes._network.datapath.private.accounts import account_of
 from nodes._network.datapath.private.fabric import Fabric
 from nodes._network.datapath.relay import Readers
 from nodes._network.datapath.routing import Route, Router
@@ -87,12 +85,12 @@ class PrivateWire(Wire):
         plan = AddressPlan.around(address.ip)
         return (plan if plan.member else AddressPlan(self._fabric.subnet, True)).exposed_at(address.ip, service)
 
-    def visitor(self, listener: Listener, client: SocketAddress, ip: str) -> str:
+    def visitor(self, listener: Listener, ip: str) -> str:
         asked = listener.address.ip
         is_of_host = not is_private(asked) and (self._is_machine(asked) or asked in self._router.hosts)
         if is_of_host and not self._router.is_service(listener.address):
             return ip  # the hosts of masters talk to each other on loopback
-        return USERS_MACHINE if account_of(listener.sock, client) in (0, os.geteuid()) else ""
+        return USERS_MACHINE
 
     def _on_machine(self, route: Route) -> SocketAddress | None:
         """Returns the server's address on the machine's own network, or None if the server is in a namespace."""

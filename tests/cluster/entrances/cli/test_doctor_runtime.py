@@ -1,5 +1,6 @@
 """`doctor` says whether pods get containers, what is lost without them, and what would allow them."""
 
+import itertools
 import json
 
 import pytest
@@ -8,11 +9,17 @@ from cluster._base.config import ClusterSpec
 from cluster._entrances.cli.main import main
 from cluster._library.connection.session import save_spec
 from cluster._library.doctor.runtime import check_runtime
-from cluster._library.spec.runtime_choice import LOST
+from cluster._library.spec.runtime_choice import LOST, default_runtime
 from cluster._world.proc.network import seccomp
-from cluster._world.proc.sandbox import support
+from cluster._world.proc.sandbox import landlock, support
 
 WHY, SWITCH = f"{support.APPARMOR} is 1", f"sudo sysctl {support.APPARMOR}=0"
+
+
+@pytest.fixture(autouse=True)
+def guarded(monkeypatch):
+    for module in (landlock, seccomp):
+        monkeypatch.setattr(module, "unavailable", lambda: "")
 
 
 @pytest.fixture
@@ -33,7 +40,7 @@ def of_the_command(folder, capsys, area="runtime"):
 
 def test_a_fallback_is_explained_with_the_setting_that_ends_it(forbidden, tmp_path):
     (found,) = check_runtime(tmp_path, ClusterSpec(runtime="process"))
-    assert (found.level, found.lost, found.fix) == ("warning", LOST, None)
+    assert (found.level, found.lost, found.fix) == ("warning", LOST["process"], None)
     assert WHY in found.problem
     assert found.remedy.index(SWITCH) < found.remedy.index(" down") < found.remedy.index("up --runtime container")
 
@@ -43,7 +50,7 @@ def test_a_cluster_of_processes_gets_the_commands_that_give_it_containers(allowe
     where.mkdir(parents=True)
     save_spec(where, ClusterSpec(runtime="process"))
     (found,) = of_the_command(tmp_path, capsys)
-    assert (found["level"], found["lost"]) == ("warning", LOST)
+    assert (found["level"], found["lost"]) == ("warning", LOST["process"])
     assert "this machine allows containers" in found["problem"]
     assert "up --runtime container" in found["remedy"]
     assert "sysctl" not in found["remedy"]
@@ -58,7 +65,7 @@ def test_containers_that_the_machine_no_longer_allows_are_an_error(forbidden, tm
 
 def test_without_a_cluster_the_fallback_is_announced(forbidden, tmp_path, capsys):
     (found,) = of_the_command(tmp_path, capsys)
-    assert (found["level"], found["lost"]) == ("warning", LOST)
+    assert (found["level"], found["lost"]) == ("warning", LOST["process"])
     assert SWITCH in found["remedy"]
 
 
@@ -71,6 +78,17 @@ def test_it_says_where_policies_would_not_be_enforced(allowed, tmp_path, capsys,
         save_spec(tmp_path / ".capstan" / "dev", ClusterSpec(runtime="process"))
     said = [one["problem"] for one in of_the_command(tmp_path, capsys, "network") if "Policies" in one["problem"]]
     assert said == [f"NetworkPolicies are not enforced on connections that pods open: {why}"] * bool(why)
+
+
+@pytest.mark.parametrize("lacks", [*itertools.product((False, True), repeat=3)])
+def test_programs_run_by_default_only_where_files_and_ports_are_safe(lacks, monkeypatch, tmp_path, capsys):
+    for module, is_lacking in zip((support, landlock, seccomp), lacks, strict=True):
+        monkeypatch.setattr(module, "unavailable", lambda why="no" * is_lacking: why)
+    monkeypatch.setattr(support, "remedy", lambda: SWITCH)
+    expected = "container" if not lacks[0] else "simulated" if any(lacks[1:]) else "process"
+    assert default_runtime() == expected
+    capsys.readouterr()
+    assert [found["lost"] for found in of_the_command(tmp_path, capsys)] == [LOST.get(expected)] * lacks[0]
 
 
 def test_nothing_is_said_where_containers_work(allowed, tmp_path, capsys):
