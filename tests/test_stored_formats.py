@@ -17,6 +17,7 @@ from cluster._course.labs.definition import load_lab, shipped_lab
 from cluster._course.labs.submission import read_submission
 from cluster._entrances.gym import state as gym
 from cluster._entrances.gym.round import Round
+from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.crash_states import bundle
 from cluster._library.connection.session import load_spec, save_spec
 from cluster._library.doctor.examine import examine
@@ -78,10 +79,27 @@ def test_the_table_of_the_manual_has_every_version_that_the_code_has():
     assert len(listed) == len(MODULES)
 
 
-@pytest.mark.parametrize("found", [0, "1", True, 1.0, []])
+@pytest.mark.parametrize("found", [0, "one", True, 1.0, []])
 def test_a_version_is_a_positive_number(found):
     with pytest.raises(UsageError, match="file: the data has .* as its version; put the right number back"):
         check_format("the data", found, 1, "file")
+
+
+def test_a_version_in_quotes_has_its_own_remedy(tmp_path):
+    for name in ("run.json", "verdict.json"):
+        (tmp_path / name).write_text('{"format": "1"}')
+    handout.copy_lab(shipped_lab("2"), tmp_path / "lab")
+    lab = tmp_path / "lab/lab.yaml"
+    lab.write_text('format: "1"\n' + re.sub(r"(?m)^format:.*", "", lab.read_text()))
+    for read in (
+        lambda: check_format("the data", "1", 1, "file"),
+        lambda: run_directory.load(tmp_path),
+        lambda: run_directory.recorded_verdict(tmp_path),
+        lambda: load_lab(tmp_path / "lab"),
+    ):
+        with pytest.raises(UsageError) as refusal:
+            read()
+        assert refusal.value.remedy == "write 1 without quotes"
 
 
 def assert_refused(folder, read, error=UsageError, said=NEWER):

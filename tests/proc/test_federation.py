@@ -183,13 +183,15 @@ def test_a_member_leaves_and_a_join_that_fails_keeps_its_data(shell):
         assert federation.members == ("east",)
 
 
-def test_a_federation_goes_on_with_its_data_and_a_wipe_spares_a_cluster_that_has_left(shell):
+def test_a_federation_goes_on_with_its_data_and_a_wipe_spares_a_cluster_that_it_took_in(shell):
     shell.run("federation", "down")
     assert not list(shell.home.parent.glob("east/containers/*/*/*/[0-9]/layer"))
     with capstan.Federation.up(directory=shell.folder) as federation:
         assert federation.members == ("east",)
         assert federation["east"].get("deployment", "web")
         assert federation["east"].status().hosts["store-0"].boot == 2
+        federation.join("west")  # it has been an ordinary cluster since it left
+        federation.leave("west", within=PATIENCE)
         federation.down(wipe=True)
     assert [path.name for path in shell.home.parent.glob("[a-z]*")] == ["west"]
     with capstan.Cluster.up("west", shell.folder, dns=False) as alone:

@@ -2,7 +2,6 @@
 
 import base64
 import json
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -50,7 +49,7 @@ def holding(folder: Path, *words: str) -> list[str]:
 def test_secrets_are_encrypted_on_disk_and_in_backups(shell: Keeper) -> None:
     shell.make("x")
     shell.run("create", "cm", "seen", "--from-literal=a=something-plain")
-    assert "keep pki/encryption.yaml too" in shell.run("store", "backup", "saved")
+    assert shell.data("store", "backup", "saved")["keys_file"] == "saved.keys"
     assert shell.word("x") == ENCODED
     saved = (shell.folder / "saved").read_bytes()
     assert b"something-plain" in saved, "what is not encrypted is found so"
@@ -59,7 +58,7 @@ def test_secrets_are_encrypted_on_disk_and_in_backups(shell: Keeper) -> None:
     assert holding(shell.home / "data", "something-plain"), "the log of the store has been written"
     (shell.folder / "secret.json").unlink()
     assert holding(shell.home, WORD, ENCODED) == []
-    shutil.copy(shell.keys, shell.folder / "kept.yaml")
+    (shell.folder / "saved.keys").rename(shell.folder / "kept.yaml")
     shell.run("down", "--wipe")
     said = shell.run("store", "restore", "saved", "--subnet", str(SUBNET), "--masters", "1")
     assert "warning: 1 value cannot be read without key-" in said
@@ -70,6 +69,20 @@ def test_secrets_are_encrypted_on_disk_and_in_backups(shell: Keeper) -> None:
     shell.run("up", *SMALL, "--subnet", SUBNET)
     assert shell.word("x") == ENCODED
     assert holding(shell.home, WORD, ENCODED) == []
+
+
+@pytest.mark.parametrize("is_up_again", [False, True])
+def test_a_default_backup_gives_its_secrets_back_after_a_wipe(shell: Keeper, is_up_again: bool) -> None:
+    shell.make("x")
+    shell.run("store", "backup", "saved")
+    assert (shell.folder / "saved.keys").stat().st_mode & 0o777 == 0o600
+    shell.run("down", "--wipe")
+    if is_up_again:  # with a key of its own, which its apiserver has read
+        shell.run("up", *SMALL, "--subnet", SUBNET)
+    assert shell.data("store", "restore", "saved")["missing_keys"] == []
+    if not is_up_again:
+        shell.run("up")
+    shell.shows(ENCODED, "get", "secret", "x", "-o", "json")
 
 
 def test_key_rotation(shell: Keeper) -> None:

@@ -272,7 +272,7 @@ def test_backup_under_load_and_restore(shell: Shell) -> None:
     assert whole["keys"] > files.data("store", "verify", "first")["keys"]
     assert whole["bytes"] == (shell.folder / "second").stat().st_size
     old = shell.data("store", "hash")["members"][0]["revision"]
-    assert "this file exists already" in shell.run("store", "backup", "second", status=1)
+    assert "exists already" in shell.run("store", "backup", "second", status=1)
     assert "before-restore-1" in shell.run("store", "restore", "second")
     shell.run("down")
     assert "before-restore-2" in shell.run("store", "restore", "second")

@@ -6,7 +6,7 @@ import shutil
 import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -26,6 +26,7 @@ from cluster._course.maelstrom.settings import Settings
 from cluster._experiments.checkers.checker import Finding, Verdict
 from cluster._world.proc.process_group import ProcessGroup, tail
 from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.scratch import scratch_folder
 
 SEEDS, POINTS, BAR_POINTS = 3, 100, 20
 ATTEMPTS = 3
@@ -98,7 +99,8 @@ def grade_challenge(
 @contextmanager
 def _workplace(folder: Path, *, shared: bool) -> Iterator[tuple[Path, Path]]:
     """Yields the folder of the solution and one for its runs. `shared` opens them to the account of a wrapper."""
-    outer = Path(tempfile.mkdtemp(prefix="capstan-grade-"))
+    cleanup = ExitStack()
+    outer = cleanup.enter_context(scratch_folder("capstan-grade-"))
     # That account writes to the folders that a run makes for its nodes, and ours removes what the build has made.
     umask = os.umask(0) if shared else None
     try:
@@ -114,7 +116,7 @@ def _workplace(folder: Path, *, shared: bool) -> Iterator[tuple[Path, Path]]:
     finally:
         if umask is not None:
             os.umask(umask)
-        remove_tree(outer)
+        cleanup.close()
 
 
 def _find_command(folder: Path) -> list[str]:

@@ -17,7 +17,7 @@ import click
 from cluster._base.config import ClusterSpec, Etcd
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
-from cluster._base.overwriting import begins_with, require_room
+from cluster._base.overwriting import begins_with, require_new, require_room
 from cluster._base.program import program
 from cluster._base.state_folder import CAP, make_output_folder
 from cluster._entrances.cli import cap_files
@@ -48,6 +48,7 @@ from cluster._library.spec.option_names import cluster_option
 from cluster._library.spec.subnets import free_subnet
 from cluster._world.interface import World
 from cluster._world.proc.launch import down
+from cluster._world.proc.ownership import is_made_by, note_maker
 from cluster._world.proc.platform.endpoints import local_ip
 from cluster._world.proc.supervisor.os_process import is_alive
 from cluster._world.proc.supervisor.registry import ProcConfig, default_address
@@ -221,11 +222,13 @@ def own_tree(spec: ClusterSpec) -> Iterator[Path]:
     root = Path.cwd() / STATE
     _sweep(root)
     where = root / f"cap-{spec.engine}-{os.getpid()}"
+    require_new(where)
     subnet = free_subnet(str(where))
     machines = {m: default_address(m, subnet) for m in store_machines(spec).values()}
     machines[CLIENT_MACHINE] = local_ip(f"127.{subnet}.255.1")
     preload = (engine(spec.engine).target.partition(":")[0], *ENGINE_MODULES.get(spec.engine, ()))
     config = ProcConfig(preload=tuple(dict.fromkeys(preload)), machines=machines, subnet=subnet)
+    note_maker(where, "cap")
     with temporary_processes(where, config):
         yield where
 
@@ -234,7 +237,7 @@ def _sweep(root: Path) -> None:
     """Stop processes that commands have left which do not run any more."""
     for left in root.glob("cap-*-*"):
         owner = left.name.rpartition("-")[2]
-        if owner.isdecimal() and not is_alive(int(owner)):
+        if owner.isdecimal() and is_made_by(left, "cap") and not is_alive(int(owner)):
             down(left, wipe=True)
 
 

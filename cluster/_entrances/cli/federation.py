@@ -217,11 +217,8 @@ async def _join(cluster: str, member: str, pull: bool | None, **flags: Any) -> N
     places = _places({option: flags.pop(option) for option in _PLACES})
     mode = None if pull is None else "pull" if pull else "push"
     async with _connected(cluster) as (federation, _):
-        taken_in = member not in federation.members and (folder(cluster).parent / member).exists()
         await federation.join(member, **places, **_given({**flags, "mode": mode}))
     print(f"{member} joined, and is Ready; the kubeconfig has its context")
-    if taken_in:
-        print(f"`federation down --wipe` now deletes its data too, unless `federation leave {member} --stop` is first")
 
 
 @federation_command.command("leave")
@@ -262,7 +259,7 @@ async def _announce_wait(hub: RunningCluster, member: str, within: str) -> None:
 
 
 @federation_command.command("down")
-@click.option("--wipe", is_flag=True, help="Delete the files of the hub and of all members too.")
+@click.option("--wipe", is_flag=True, help="Delete the files of the hub and of the members that it has made too.")
 @command
 async def _down(cluster: str, wipe: bool) -> None:
     """Stop every process of the hub and its members. `federation up` starts them again with their data."""

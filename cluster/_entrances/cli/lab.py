@@ -1,7 +1,6 @@
 """`lab`: the course, for students (list, start, check) and teachers (pack, grade, new, verify, gradescope)."""
 
 import getpass
-import math
 import os
 import re
 from collections.abc import Sequence
@@ -190,8 +189,6 @@ def check_command(
         raise UsageError(f"{problem}; --seeds, --search, --junit and --classroom50 go without them")
     if seed is not None and order is not None:
         raise UsageError("give --seed or --order, not both")
-    if search is not None and math.isnan(search):
-        raise UsageError("not a number", place="--search")
     identity = results.classroom_identity(os.environ) if classroom50 else {}
     folder = _checked_path(folder, name)
     hand_in = exports.one_hand_in(folder)

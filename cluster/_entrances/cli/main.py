@@ -123,12 +123,22 @@ def _on_sigterm(number: int, frame: object) -> None:
         raise KeyboardInterrupt
 
 
+def _is_number(word: str) -> bool:
+    try:
+        float(word)
+    except ValueError:
+        return False
+    return True
+
+
 def _dispatch(args: Sequence[str], folder: Path | None) -> object:
     try:
-        if any(word.rpartition("=")[2].replace(".", "").isdecimal() for word in args):  # others spare the imports
-            from cluster._entrances.cli import bare_numbers, typed_line
+        if any(_is_number(word.rpartition("=")[2]) for word in args):  # others spare the imports
+            from cluster._entrances.cli import bare_numbers, huge_numbers, typed_line
 
-            for note in bare_numbers.notes(typed_line.read_line(cli, args)):
+            line = typed_line.read_line(cli, args)
+            huge_numbers.refuse(line)
+            for note in bare_numbers.notes(line):
                 print(note, file=sys.stderr, flush=True)
         return cli.main(args=list(args), prog_name=typed_name() or "capstan", standalone_mode=False)
     except (click.UsageError, UsageError, StatusError) as error:

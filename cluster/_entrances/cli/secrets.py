@@ -12,10 +12,10 @@ from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.certificate_store import CertificateStore
-from cluster._kubernetes.topology import apiservers
 from cluster._library.connection.session import API_TIMEOUT, Session, folder, load_spec, suggest
 from cluster._library.lifecycle.certificates import PKI
 from cluster._library.simulation.files import refuse_simulated
+from cluster._library.storage.backup_keys import reload_keys
 
 REENCRYPT_TIMEOUT = 120.0
 """Timeout, in seconds, of encrypting everything again."""
@@ -82,7 +82,7 @@ async def rotate_command(output: str, cluster: str) -> int:
     async with Session(cluster) as session:
         await _call_first_apiserver(session, "keys")  # an error if none answers, before a key is made
         name = certificates.add_encryption_key()
-        reloaded, silent = await _reload_keys(session)
+        reloaded, silent = await reload_keys(session)
         resealed = (await _call_first_apiserver(session, "reseal", REENCRYPT_TIMEOUT))["resealed"]
     data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}
     text = f"{name} encrypts from now on; encrypted again with it: {counted(resealed, 'value')}"
@@ -108,12 +108,12 @@ async def forget_command(key: str, cluster: str) -> int:
             if row["key"] == key and (row["first"] or row["values"]):
                 what = "encrypts new values" if row["first"] else f"has encrypted {row['values']} {row['resource']}"
                 raise UsageError(f"{key} {what}", place="secrets forget", remedy="`secrets rotate` first", status=1)
-        _, silent = await _reload_keys(session)
+        _, silent = await reload_keys(session)
         if silent:
             text = f"{', '.join(silent)} does not answer, and may still encrypt with it"
             raise UsageError(text, place="secrets forget", remedy="heal or kill it first", status=1)
         certificates.remove_encryption_key(key)
-        await _reload_keys(session)
+        await reload_keys(session)
     print(f"{key} is removed; backups from before the rotation that replaced it cannot be read any more")
     return 0
 
@@ -159,20 +159,3 @@ async def _call_first_apiserver(
             failure = error
     assert failure is not None
     raise failure
-
-
-async def _reload_keys(session: Session) -> tuple[list[str], list[str]]:
-    """Let every apiserver that runs read the keys again. Returns those that did, and those that did not answer."""
-    reloaded, silent = list[str](), list[str]()
-    rpc, hosts = await session.rpc(), (await session.world.status())["hosts"]
-    for name in sorted(apiservers(session.spec)):
-        if hosts.get(name, {}).get("state", "dead") == "dead":
-            continue
-        try:
-            await rpc.call(name, "encryption.reload", {}, timeout=API_TIMEOUT)
-            reloaded.append(name)
-        except StatusError as error:
-            if error.reason == "BadRequest":
-                raise
-            silent.append(name)
-    return reloaded, silent

@@ -31,6 +31,7 @@ from cluster._library.connection.running_cluster import opened
 from cluster._library.connection.session import STATE, suggest
 from cluster._library.lifecycle import boot
 from cluster._world.proc.launch import down
+from cluster._world.proc.ownership import is_made_by, note_maker
 from cluster._world.sim import SimWorld
 from store.engines import engine
 
@@ -70,6 +71,7 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool, stor
     else:
         with _only_tour_in(where.parent):
             _remove(where)
+            note_maker(where, "tour")
             asyncio.run(_on_processes(tour, where, keep, store))
     with _errors_as_failures(tour):
         shop.try_shop(tour)
@@ -128,6 +130,9 @@ async def _on_processes(tour: TourReport, where: Path, keep: bool, store: str) -
 
 def _remove(where: Path) -> None:
     if where.exists():
+        if not is_made_by(where, "tour"):
+            remedy = f"take the tour in another folder, or delete that cluster with {suggest(where, 'down --wipe')}"
+            raise UsageError("this tour needs the name of a cluster that exists", place=str(where), remedy=remedy)
         down(where, wipe=True)
 
 

@@ -13,7 +13,7 @@ from cluster._library.lifecycle.subfolders import refuse_from_below
 from cluster._library.lifecycle.whereabouts import others_than, reminder
 from cluster._library.notices import notice
 from cluster._library.simulation.files import is_simulated
-from cluster._world.proc.launch import is_running
+from cluster._world.proc.launch import is_part_of, is_running
 from cluster._world.proc.layout import Layout
 
 ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
@@ -26,7 +26,9 @@ def take_down(cluster: str, wipe: bool) -> None:
     if wipe:
         Layout.of(where).refuse_member("does not stop alone", "federation down")
         refuse_from_below(where, "down", "--wipe")
-    outside, members = False, ", ".join(Layout.of(where).members())
+    linked = Layout.of(where).members()
+    kept = [member.root for member in linked.values() if wipe and not is_part_of(Layout.of(where), member)]
+    outside, members = False, ", ".join(name for name, member in linked.items() if member.root not in kept)
     with suppress(UsageError):  # a damaged folder can be wiped too
         outside = wipe and load_spec(where).etcd is not None
     try:
@@ -35,8 +37,10 @@ def take_down(cluster: str, wipe: bool) -> None:
         if not is_running(Layout.of(where)):
             error.remedy = "\n".join([error.remedy, *reminder(others_than(where))])
         raise
-    what = f"federation {cluster!r} ({members})" if members else f"cluster {cluster!r}"
+    what = f"federation {cluster!r} ({members or 'the hub'})" if linked else f"cluster {cluster!r}"
     print(f"{what} is down{', its files are removed' if wipe else ''}")
+    for member in kept:
+        print(f"cluster {member.name!r} is down and keeps its files; {suggest(member, 'down --wipe')} deletes them")
     if outside:
         print(
             "etcd still has its objects: `etcdctl del --prefix /registry/` deletes them, for another cluster to use it"

@@ -20,6 +20,7 @@ from cluster._base.libraries import install_command
 from cluster._base.lifeline import end_with_pool_owner
 from cluster._base.program import program
 from cluster._entrances.cli import output as out
+from cluster._experiments.campaign.seeds import parse as parse_seeds
 from cluster._world.proc.platform import can_fork_safely
 
 COMPONENTS = ("store", "apiserver", "controllers", "scheduler", "kubelet", "proxy", "federation")
@@ -63,14 +64,7 @@ def load_seeded_bugs() -> SeededBugs:
 
 
 def _seeds(_: click.Context, parameter: click.Parameter, value: str) -> range:
-    low, colon, high = value.rpartition(":")
-    try:
-        found = range(int(low or 0), int(high))
-    except ValueError:
-        found = range(0)
-    if not found or found.start < 0:
-        raise UsageError(f"{value!r} is not a range of seeds", place="--seeds", remedy="a number of seeds, or FROM:TO")
-    return found
+    return parse_seeds(f"0{value}" if value.startswith(":") else value)
 
 
 @click.command("zoo")

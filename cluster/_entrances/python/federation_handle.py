@@ -105,7 +105,7 @@ class AsyncFederation:
         await self._end(RunningCluster.close)
 
     async def down(self, *, wipe: bool = False) -> None:
-        """Ends every process of the hub and the members. `wipe` deletes the files of all of them too."""
+        """Ends every process of the hub and the members. `wipe` deletes the hub and the members that it has made."""
         await self._end(lambda hub: hub.down(wipe=wipe))
 
     async def _end(self, end_hub: Callable[[RunningCluster], Awaitable[None]]) -> None:

@@ -5,6 +5,8 @@ from random import Random
 from cluster._base.errors import UsageError
 
 MOST = 100_000_000
+_END = 2**63
+"""A record holds a seed in 64 bits with a sign."""
 SHARE = 0.02
 """Of all seeds, run twice."""
 LEAST = 3
@@ -22,8 +24,10 @@ def parse(text: str, first: int = 0) -> range:
     seeds = range(numbers[0], numbers[1]) if colon else range(first, first + numbers[0])
     if not seeds:
         raise UsageError(f"seeds {text!r} are none", place="--seeds", remedy="1000, or 500:1500 (up to 1499)")
-    if len(seeds) > MOST:
-        raise UsageError(f"{len(seeds)} seeds are too many", place="--seeds", remedy=f"at most {MOST}")
+    if (count := seeds.stop - seeds.start) > MOST:  # `len` overflows
+        raise UsageError(f"{count} seeds are too many", place="--seeds", remedy=f"at most {MOST}")
+    if seeds.stop > _END:
+        raise UsageError(f"the seed {seeds.stop - 1} is too large", place="--seeds", remedy="at most 18 digits")
     return seeds
 
 

@@ -36,7 +36,7 @@ from typing import IO, TYPE_CHECKING, Any, Literal
 from cluster._base.cluster_names import check_member_name
 from cluster._base.durable import make_folder, replacing
 from cluster._base.errors import UsageError
-from cluster._base.formats import remedy_for
+from cluster._base.formats import refuse_quoted, remedy_for
 from cluster._base.listing import matching
 from cluster._base.overwriting import always, begins_with, never, require_room
 from cluster._base.state_folder import REMOVABLE, make_output_folder
@@ -89,7 +89,7 @@ _MEMBERS = "members"
 JUNIT, TOOLKIT, REPORT = "junit.xml", "chaostoolkit.json", "report.html"
 NAMES = (
     *(SUMMARY, SCENARIO, VERDICT, HISTORY, JOURNAL, EVENTS, BODIES, QUOTED, JUNIT, TOOLKIT, REPORT),
-    *("log", "cluster", "controls", _MEMBERS, BUNDLES),
+    *("scenario-files.msgpack", "log", "cluster", "controls", _MEMBERS, BUNDLES),
 )
 """All that a run may write or remove in its folder. A run on real processes has its own cluster in `cluster`."""
 is_run_summary = begins_with(r'\{\s*"format": \d+,.*"meta": \{')
@@ -200,6 +200,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
     """The run and its verdict (None: not judged yet). UsageError names the file that cannot be read."""
     place = directory / SUMMARY
     data = _read_json(place)
+    refuse_quoted("the run", data.get("format"), str(place))
     if data.get("format") != FORMAT:
         text = f"this run has format {data.get('format')!r}, and this version reads format {FORMAT}"
         remedy = remedy_for(data.get("format"), FORMAT, "repeat the run with this version")

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, get_args
 
 from cluster._base.errors import UsageError
-from cluster._base.formats import remedy_for
+from cluster._base.formats import refuse_quoted, remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import (
     COULD_NOT_START,
@@ -186,6 +186,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
 
     A verdict "holds" whose checks do not have the expected outcomes is refused, so that an edited file cannot pass."""
     fields = _object(data, place, _VERDICT)
+    refuse_quoted("the verdict", fields.get("format"), place)
     if fields.get("format") != FORMAT:
         remedy = remedy_for(fields.get("format"), FORMAT, f'"format": {FORMAT}')
         raise UsageError(f"format {fields.get('format')!r} is not supported", place=place, remedy=remedy)

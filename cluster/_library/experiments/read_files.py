@@ -9,11 +9,13 @@ from cluster._base.overwriting import files_below
 from cluster._experiments.execution import run_directory
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.program_files import at_start
 
 
 def files_of_scenario(scenario: Scenario) -> Iterator[Path]:
     """Yields the manifests, samples, charts and code that a scenario names."""
-    yield from ()
+    documents = [name for name, data in scenario.inputs.documents.items() if data is not None]
+    yield from map(Path, (*documents, *at_start(scenario).inputs.program_files()))
 
 
 def files_of_run(folder: Path) -> Iterator[Path]:

@@ -1,11 +1,13 @@
 """The folders of runs that the user gave no name: makes them, and removes the oldest beyond a limit."""
 
+import json
 import os
 import re
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
+from cluster._base.listing import entries
 from cluster._base.state_folder import REMOVABLE, make_output_folder
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.os_process import is_alive
@@ -14,8 +16,11 @@ MAX_RUNS, MAX_BYTES = 100, 1_000_000_000
 """Of the runs that are over. The latest is kept whatever its size."""
 MARK = REMOVABLE
 """A file in the folder, with the process that makes the run and what the folder was then. So one that was renamed or
-copied is the user's, like one without the file."""
+copied is the user's, like one without the file, or one into which they have put a file."""
 OWN_FOLDERS = ("log", "cluster")
+_OF_ANSWER, _OF_SWEEP = ".survive-files", "sweep.json"
+"""An answer and a sweep list their files in these."""
+_BESIDE_RUN = ("comparison.html", "messages.jsonl")
 
 
 def new_folder(base: Path, name: str) -> Path:
@@ -43,7 +48,10 @@ def remove_oldest(base: Path, runs: int = MAX_RUNS, size: int = MAX_BYTES) -> No
     for newer, (_, path, used) in enumerate(sorted(over, reverse=True)):
         total += used
         if newer and (newer >= runs or total > size):
-            remove_tree(path)
+            if _has_users_file(path):
+                (path / MARK).unlink(missing_ok=True)
+            else:
+                remove_tree(path)
 
 
 def _identity(path: Path) -> bytes:
@@ -55,3 +63,28 @@ def _is_removable(path: Path) -> bool:
     if identity != _identity(path) or (int(pid) != os.getpid() and is_alive(int(pid))):
         return False
     return not any(inner.is_dir() and inner.name not in OWN_FOLDERS for inner in path.iterdir())
+
+
+def _has_users_file(path: Path) -> bool:
+    try:
+        written = _written_files(path)
+        names = {inner.name.removesuffix(".aside") for inner in entries(path) if not inner.is_dir()}
+    except FileNotFoundError:
+        return False  # another command is removing it
+    except OSError, ValueError, LookupError, TypeError:
+        return True
+    return written is not None and not names <= written
+
+
+def _written_files(path: Path) -> set[str] | None:
+    """Returns the names of the files that Capstan may have written, or None for a folder that lists none."""
+    from cluster._experiments.execution import run_directory  # only a folder that has old runs needs these imports
+    from cluster._experiments.report.rows import TABLES
+
+    if (index := path / _OF_ANSWER).is_file():
+        return {MARK, index.name, *(line.partition(" ")[2] for line in index.read_text("utf-8").splitlines())}
+    if (state := path / _OF_SWEEP).is_file():
+        return {MARK, state.name, *json.loads(state.read_bytes())["files"]}
+    if (path / run_directory.SUMMARY).is_file():
+        return {MARK, *run_directory.NAMES, *_BESIDE_RUN, *(f"{name}.csv" for name in TABLES)}
+    return None

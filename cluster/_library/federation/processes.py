@@ -26,6 +26,7 @@ from cluster._library.spec import options
 from cluster._library.spec.subnets import free_subnet
 from cluster._world.proc.launch import down, is_running
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.ownership import forget_maker, note_maker
 from cluster._world.proc.world import ProcWorld
 
 _RESERVED = ("runs", "cap", "tour")
@@ -187,7 +188,12 @@ async def all_or_none(*work: Awaitable[None]) -> None:
 async def start_member(world: ProcWorld, hub: ClusterSpec, name: str, member: Member, spec: ClusterSpec) -> None:
     """Starts a cluster in the hub's world, and waits until its nodes are Ready. It does not register it."""
     where, stamp = world.layout.root.parent / name, time.time()
+    is_new = not where.exists()
+    if not is_new and not Layout.of(where).member:  # a member that has left has become the user's own cluster
+        forget_maker(where)
     await boot.attach(world, where, spec)
+    if is_new:
+        note_maker(where, "federation")
     save_spec(where, spec)
     make_identities(where, spec)
     hosts = federation.hosts_of(hub, member, spec, boot.folders(where, world))

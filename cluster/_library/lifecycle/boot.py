@@ -63,6 +63,7 @@ from cluster._library.spec.packs import count_processes, describe_packs
 from cluster._library.spec.store_options import describe_repairs
 from cluster._world.proc.launch import clear_up, down, end_orphans, is_running, launch, take_folder
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.ownership import refuse_foreign_folder
 from cluster._world.proc.platform import IS_LINUX, offering_the_simulator
 from cluster._world.proc.platform.endpoints import local_ip
 from cluster._world.proc.programs import check_programs
@@ -231,6 +232,7 @@ async def start_simulated_hosts(session: Session, *, wait: bool = True, store_tr
 async def check(where: Path, boot: Boot) -> None:
     """Raises UsageError if the cluster cannot start, and prints what its user should know."""
     spec = boot.spec
+    refuse_foreign_folder(where)
     check_programs(upstream_programs(spec).values())
     if spec.pack and boot.seed is None:
         notice(describe_packs(spec))

@@ -5,13 +5,11 @@ tasks of Dask, whose scheduler would move them to workers that lack the images, 
 """
 
 import queue
-import tempfile
 import threading
 import time
 from collections import Counter
 from collections.abc import Iterable
 from contextlib import ExitStack, closing, suppress
-from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.state_search import find_images
@@ -24,6 +22,7 @@ from cluster._library.notices import notice
 from cluster._library.real_hunt.remote_worker import RemoteWorker, addresses
 from cluster._library.real_hunt.supplies import collect
 from cluster._library.real_hunt.workspace import LEASE, WorkerLost
+from cluster._world.proc.scratch import scratch_folder
 
 ATTEMPTS = 3
 """A run that has lost so many workers may be what ends them, and is given up. So is a worker that was lost so often
@@ -46,7 +45,7 @@ class DaskRuns:
         self._failed_supplies = Counter[str]()
         self._stopping, self._has_begun, self._had_workers = threading.Event(), False, time.monotonic()
         with ExitStack() as stack:
-            scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="capstan-"))).resolve()
+            scratch = stack.enter_context(scratch_folder()).resolve()
             self._supplies = collect(example, Registry(find_images()), scratch)
             self._client = stack.enter_context(closing(connect(where, self._version)))
             stack.callback(self._stop)

@@ -19,11 +19,11 @@ from cluster._base.config import UPSTREAM, ClusterSpec
 from cluster._base.durable import sync_file, sync_folder
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.listing import entries
+from cluster._base.overwriting import begins_with, require_new, require_room
 from cluster._base.printable import printable
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.execution.backups import OLD_BACKUP, Backup, open_backup, restored_disk
 from cluster._experiments.scenario.actions import MOST_BUMP
-from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, CertificateStore
 from cluster._kubernetes.topology import members
 from cluster._library.connection.session import SPEC, Session, load_spec, save_spec, suggest
@@ -33,6 +33,7 @@ from cluster._library.doctor.machine import check_ports
 from cluster._library.lifecycle.certificates import DAYS, PKI, import_keys
 from cluster._library.spec import audit_policy
 from cluster._library.spec.subnets import free_subnet
+from cluster._library.storage.backup_keys import keys_beside, missing_keys, require_room_for_keys, save_keys, take_keys
 from cluster._library.storage.backup_setup import Setup, bound_claims, describe, infer_spec
 from cluster._library.storage.disks import (
     Census,
@@ -48,6 +49,7 @@ from cluster._world.proc import disk_swap
 from cluster._world.proc.disk.disk import ProcDisk
 from cluster._world.proc.launch import is_running, take_folder
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.ownership import refuse_foreign_folder
 from cluster._world.proc.remove_tree import remove_tree
 from store.backup import BUMP, BackupError, BackupFile, BackupHead, read_parts, restore, verify, write_backup
 from store.client.admin import AdminClient, BackupDownload
@@ -59,7 +61,7 @@ from store.snapshot.format import MAX_META
 
 _BLOCK = 1 << 20
 MOST = MOST_BUMP
-NOT_IN_IT = "a backup does not hold the contents of volumes, your images, or the keys that Secrets are encrypted with"
+NOT_IN_IT = "a backup does not hold the contents of volumes, or your images"
 MOST_NAMED = 20
 """Objects that one warning names."""
 
@@ -78,6 +80,7 @@ def _replacements_left_out(where: Path, left_out: Mapping[str, str]) -> str:
     return f"the old cluster ran with {words}, which is left out; {command} runs such code"
 
 
+_is_unfinished = begins_with(r"\Z|capstBK")
 _BOLT_MAGIC = (0xED0CDAED).to_bytes(4, "little")
 """A snapshot of etcd is a bbolt database, which has these bytes at offset 16."""
 
@@ -158,7 +161,7 @@ async def take(session: Session, file: Path, member: str = "") -> dict[str, Any]
     store, admin = await raft_only(session, "store backup")
     if member and member not in members(session.spec):
         raise UsageError(f"{member!r} is no member", place="--member", remedy=", ".join(members(session.spec)))
-    aside = AtomicFile(file)  # first: it may fail
+    aside = AtomicFile(file, session.folder)  # first: it may fail
     try:
         backup = await _open(store, admin, member, session.name)
         return await write(backup, aside, Setup.of(session.folder, session.spec))
@@ -185,13 +188,18 @@ async def _open(store: StoreClient, admin: AdminClient, member: str, cluster: st
 
 
 class AtomicFile:
-    """A file that appears under its name only when it is complete, and that only its owner can read."""
+    """A file that appears under its name only when it is complete, and that only its owner can read.
 
-    def __init__(self, file: Path) -> None:
-        if file.exists():
-            raise UsageError("this file exists already", place=str(file), remedy="choose another name", status=1)
-        self.file = file
+    It is a backup, beside which the keys of the cluster in `keys_from` are written."""
+
+    def __init__(self, file: Path, keys_from: Path | None = None) -> None:
+        require_new(file, status=1)
+        self.file, self._keys_from = file, keys_from
         self.path = file.with_name(file.name + ".part")
+        if file.parent.is_dir():
+            require_room(file.parent, {self.path.name: _is_unfinished}, "")
+            if keys_from is not None:
+                require_room_for_keys(keys_from, file)
         try:
             self.path.unlink(missing_ok=True)
             self._target = open(os.open(self.path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600), "wb")
@@ -217,9 +225,15 @@ class AtomicFile:
         except OSError as error:
             raise self._error(error) from None
 
-    def publish(self) -> None:
+    def publish(self, contents: Mapping[str, Any]) -> dict[str, Any]:
+        """Gives the file its name. Returns the `contents` that `inspect` has found, with the names of the files."""
+        try:  # the keys come first, so that no backup is ever without them
+            keys = save_keys(self._keys_from, self.file) if self._keys_from and contents["encrypted"] else None
+        except OSError as error:
+            raise self._error(error) from None
         self.path.rename(self.file)
         sync_folder(self.file.absolute().parent)
+        return {**contents, "file": str(self.file), "keys_file": keys and str(keys)}
 
     def discard(self) -> None:
         with suppress(OSError):
@@ -243,8 +257,7 @@ async def write(backup: BackupDownload, aside: AtomicFile, setup: Setup | None =
     except OSError as error:
         raise UsageError(f"cannot be written: {error.strerror}", place=str(aside.file), status=1) from None
     data = await asyncio.to_thread(inspect, aside.path)
-    aside.publish()
-    return {**data, "file": str(aside.file), "member": backup.member}
+    return {**aside.publish(data), "member": backup.member}
 
 
 def _append(aside: AtomicFile, head: BackupHead, setup: Setup | None, parts: Iterable[bytes]) -> None:
@@ -258,18 +271,18 @@ def _append(aside: AtomicFile, head: BackupHead, setup: Setup | None, parts: Ite
 
 
 async def write_from_disk(layout: Layout, spec: ClusterSpec, disk: MemberDisk, file: Path) -> dict[str, Any]:
-    aside = AtomicFile(file)
+    # A backup in the cluster's folder ends together with the keys, and a copy would outlast `secrets forget`.
+    aside = AtomicFile(file, None if file.is_relative_to(layout.root) else layout.root)
     try:
         machine = await state_of(layout, spec, disk.name)
         head = BackupHead(layout.root.name, disk.index, disk.term, machine.space.revision, time.time())
         _append(aside, head, Setup.of(layout.root, spec), machine.dump())
         del machine  # checking loads it again
-        data = inspect(aside.path)
-        aside.publish()
+        data = aside.publish(inspect(aside.path))
     except BaseException:
         aside.discard()
         raise
-    return {**data, "file": str(file), "member": disk.name}
+    return {**data, "member": disk.name}
 
 
 async def restore_cluster(
@@ -283,6 +296,7 @@ async def restore_cluster(
         raise UsageError(f"revisions cannot be bumped by {bump}", place="--bump", remedy=f"0 to {MOST}")
     layout = Layout.of(where)
     where, new = layout.root, not layout.root.exists()
+    refuse_foreign_folder(where)
     with backup_file(file) as source:
         _, setup, machine = load_backup(source)
     old = setup.spec if setup else infer_spec(machine.space)
@@ -293,7 +307,9 @@ async def restore_cluster(
     lock = take_folder(layout)
     try:
         layout.check_version()
-        missing = _import_keys(where, keys, needed)
+        if keys is not None:
+            import_keys(where, keys)
+        take_keys(where, file, needed)
         if not (certificates := CertificateStore(where / PKI)).names():
             certificates.renew_authority(where.name, datetime.now(UTC), DAYS)
         data = await (_replace_store if _members_with_data(layout) else build)(file, layout, spec, bump)
@@ -318,13 +334,13 @@ async def restore_cluster(
             "the disks that are in the folder, or to empty ones" if (where / "containers").exists() else "empty disks"
         )
         warnings.append(f"these claims will be bound to {kept}: {some(claims, MOST_NAMED)}")
-    warnings += unreadable_values(where, needed)
+    warnings += unreadable_values(where, file, needed)
     notes = [f"it has {describe(spec)}", NOT_IN_IT]
     return {
         **data,
         "spec": asdict(spec),
         "claims": claims,
-        "missing_keys": missing,
+        "missing_keys": missing_keys(where, needed),
         "notes": notes,
         "warnings": warnings,
     }
@@ -340,26 +356,14 @@ def moved_addresses(move: AddressMove, spec: ClusterSpec) -> list[str]:
     return said
 
 
-def _import_keys(where: Path, keys: Path | None, needed: Mapping[str, int]) -> list[str]:
-    """Give the new cluster its encryption keys: those of `keys`, else those in its folder. Returns the missing ones."""
-    if keys is not None:
-        import_keys(where, keys)
-    return missing_keys(where, needed)
-
-
-def unreadable_values(where: Path, needed: Mapping[str, int]) -> list[str]:
+def unreadable_values(where: Path, file: Path, needed: Mapping[str, int]) -> list[str]:
     """Returns a warning for each encryption key that the cluster lacks. `needed` counts the values of each key."""
-    remedy = f"{suggest(where, 'secrets import COPY')} adds it from the old cluster's {PKI}/{ENCRYPTION_FILE}"
+    remedy = f"{suggest(where, 'secrets import COPY')} adds it from a copy of {keys_beside(file).name}"
+    remedy += f" or of the old cluster's {PKI}/{ENCRYPTION_FILE}"
     return [
         f"{counted(needed[name], 'value')} cannot be read without {name}, which is missing; {remedy}"
         for name in missing_keys(where, needed)
     ]
-
-
-def missing_keys(where: Path, needed: Iterable[str]) -> list[str]:
-    there = where / PKI / ENCRYPTION_FILE
-    known = encryption_at_rest.read_encryption_config(str(there)).keys if there.exists() else {}
-    return [name for name in needed if name not in known]
 
 
 def _spec_for(where: Path, old: ClusterSpec, masters: int, subnet: int, *, inferred: bool) -> ClusterSpec:
@@ -450,7 +454,7 @@ async def _replace_store(file: Path, layout: Layout, spec: ClusterSpec, bump: in
 
 async def _backup_of_old_store(layout: Layout) -> dict[str, bytes]:
     """Returns the file that lies beside the replaced disks, or no file if these cannot be read."""
-    with suppress(UsageError, OSError), tempfile.TemporaryDirectory(dir=layout.root) as folder:
+    with suppress(UsageError, OSError), disk_swap.workplace(layout.root) as folder:
         await take_from_disk(layout.root, Path(folder, OLD_BACKUP))
         return {OLD_BACKUP: await asyncio.to_thread(Path(folder, OLD_BACKUP).read_bytes)}
     return {}

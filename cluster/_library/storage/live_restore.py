@@ -1,5 +1,6 @@
 """Restores a backup's file into a cluster that is up. It checks the file, and the action `restore` does the rest."""
 
+from collections.abc import Iterable
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -12,15 +13,16 @@ from cluster._experiments.history.restores import Revisions
 from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.connection.session import suggest
 from cluster._library.injection.custody import as_own_run
+from cluster._library.simulation.files import is_simulated
 from cluster._library.storage.backup import (
     backup_file,
     check_fits,
     fit_objects,
     load_backup,
-    missing_keys,
     moved_addresses,
     unreadable_values,
 )
+from cluster._library.storage.backup_keys import missing_keys, reload_keys, take_keys
 from cluster._library.storage.backup_setup import Setup, bound_claims, infer_spec
 from cluster._library.storage.disks import encrypted_values
 from cluster._library.storage.stored_objects import plan_move
@@ -44,6 +46,7 @@ async def restore_in_place(
         move, claims = plan_move(machine.space, spec.subnet), bound_claims(machine.space)
         needed = {name: len(values) for name, values in encrypted_values(machine).items()}
         del machine  # the action loads it again
+        silent = await _give_keys(running, file, needed)
         fit = partial(fit_objects, where, spec.subnet)
         context.backups[context.cluster, _NAME] = Backup(source, fit, Setup.of(where, spec).encode())
         entry = {"restore": {"backup": _NAME} if bump is None else {"backup": _NAME, "bumpRevision": bump}}
@@ -56,7 +59,9 @@ async def restore_in_place(
             del context.backups[context.cluster, _NAME]
     done = Revisions.from_args(result.args)
     assert done is not None
-    warnings = [*moved_addresses(move, spec), *unreadable_values(where, needed)]
+    warnings = [*moved_addresses(move, spec), *unreadable_values(where, file, needed)]
+    for name in silent:
+        warnings.append(f"{name} has not read the backup's keys; {suggest(where, f'restart {name}')} lets it")
     if done.go_back:
         warnings.append(_caches_are_ahead(where))
     statuses = await context.world.host_statuses()
@@ -77,6 +82,14 @@ async def restore_in_place(
         "notes": [],
         "warnings": warnings,
     }
+
+
+async def _give_keys(running: RunningCluster, file: Path, needed: Iterable[str]) -> list[str]:
+    """Gives the apiservers the backup's keys before they meet its objects. Returns those that did not answer."""
+    if is_simulated(running.folder) or not take_keys(running.folder, file, needed):
+        return []
+    _, silent = await reload_keys(running.session)
+    return silent
 
 
 def _caches_are_ahead(where: Path) -> str:

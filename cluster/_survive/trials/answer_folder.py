@@ -14,13 +14,14 @@ from pathlib import Path
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries
-from cluster._base.overwriting import require_whole_folder
+from cluster._base.overwriting import begins_with, require_whole_folder
 from cluster._base.state_folder import RUNS, STATE, make_output_folder
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._library.experiments.run_folders import new_folder
 from cluster._survive.sources.own_files import ANSWER, CUTS_ANSWER, INDEX, index_of
 
 _HALF_WRITTEN = ".aside"
+_is_index = begins_with(r"[0-9a-f]{64} |[0-9a-f]*\Z")
 
 
 class AnswerFolder:
@@ -79,7 +80,7 @@ def _leftovers_in(folder: Path) -> list[Path]:
         if file.name in (ANSWER, CUTS_ANSWER):
             return False  # a finished answer is a record, which is kept
         if file.name == INDEX:
-            return bool(index) or not file.lstat().st_size
+            return _is_index(file)
         if file.suffix == _HALF_WRITTEN and file.stem in index:
             return True
         # A file that the user has edited is theirs.

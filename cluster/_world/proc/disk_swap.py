@@ -3,7 +3,7 @@
 A store whose members have partly old and partly restored disks could elect either history. Several folders cannot be
 renamed at once, so one rename decides, and the others can be repeated:
 
-    restoring-XXXX.part/     `stage` writes the new disks into its `incoming`. Nothing reads this folder.
+    restoring-PID-XX.part/   `stage` writes the new disks into its `incoming`. Nothing reads this folder.
     restoring/               `commit` gives it this name. From here on the new disks count.
     before-restore-N/        It has this name once the old disks have been moved in, and the new ones out.
 
@@ -11,13 +11,17 @@ If the machine fails after the first rename, the next program that takes the fol
 """
 
 import itertools
+import os
+import re
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from cluster._base.durable import make_folder, replace_file, sync_folder
 from cluster._base.listing import entries, matching
 from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.supervisor.os_process import is_alive
 
 Files = Mapping[str, bytes]
 """The content of each file, by its name on a disk or its path below a folder."""
@@ -28,8 +32,7 @@ def stage(root: Path, disks: Mapping[str, Files], beside: Files) -> Path:
     """Writes the new disks, and the files to keep `beside` the old ones. Raises OSError, and then leaves nothing.
 
     A host without files only loses its disk."""
-    prefix, suffix = _STAGED.split("*")
-    staged = Path(tempfile.mkdtemp(suffix, prefix, root))
+    staged = _new_folder(root)
     try:
         _write(staged, beside)
         for host, files in disks.items():
@@ -38,6 +41,28 @@ def stage(root: Path, disks: Mapping[str, Files], beside: Files) -> Path:
         remove_tree(staged)
         raise
     return staged
+
+
+@contextmanager
+def workplace(root: Path) -> Iterator[Path]:
+    """Yields a folder for a restore's other files. If the restore is killed, the next one removes it."""
+    folder = _new_folder(root)
+    try:
+        yield folder
+    finally:
+        remove_tree(folder)
+
+
+def _new_folder(root: Path) -> Path:
+    """A cluster that is up keeps its lock, so `recover` cannot remove what a killed restore has left there."""
+    prefix, suffix = _STAGED.split("*")
+    for staged in matching(root, _STAGED):
+        maker = re.match(rf"{prefix}(\d{{1,9}})-", staged.name)
+        if maker is None or not is_alive(int(maker[1])):
+            # The supervisor may still get the killed command's request. After the rename, it cannot commit a part.
+            with suppress(FileNotFoundError):
+                remove_tree(staged.rename(root / f"{prefix}left-{staged.name.removeprefix(prefix)}"))
+    return Path(tempfile.mkdtemp(suffix, f"{prefix}{os.getpid()}-", root))
 
 
 def _write(folder: Path, files: Files) -> None:

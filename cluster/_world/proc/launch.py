@@ -17,6 +17,7 @@ from cluster._base.errors import UsageError
 from cluster._world.proc import disk_swap
 from cluster._world.proc.layout import HALF_WIPED, Layout
 from cluster._world.proc.leftovers import clear_leftovers
+from cluster._world.proc.ownership import is_made_by, refuse_foreign_folder
 from cluster._world.proc.platform import can_fork_safely, offering_the_simulator
 from cluster._world.proc.process_table import FORK_SERVER, RootProcess, root_processes
 from cluster._world.proc.remove_tree import remove_tree
@@ -156,11 +157,12 @@ def _start(layout: Layout, config: ProcConfig, lock: int, cores: str, template: 
 def down(directory: Path | str, *, wipe: bool = False) -> None:
     """SIGKILL to all processes, and wait until they have ended. Then it clears up after the containers, or with `wipe`
     removes the folder. UsageError if the cluster is not up, unless there is something to wipe, and if the wipe leaves
-    something."""
+    something. A hub's members that the federation has not made are not wiped, but become ordinary clusters."""
     layout = Layout.of(directory)
     layout.refuse_member("does not stop alone", "federation down")
-    members = layout.members().values()
     if not is_running(layout):
+        if wipe:
+            refuse_foreign_folder(layout.root)
         (_end_strays if wipe else clear_up)(layout)
     roots = root_processes(layout.root)
     if roots or layout.is_up():
@@ -177,10 +179,24 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
         with suppress(ChildProcessError):  # a child of this process if it called `launch`: leave no zombie
             os.waitpid(process.pid, 0)
     if wipe:
-        for each in (*members, layout):
-            _wipe(each)
+        _wipe_world(layout)
     else:
         _clear_files(layout)
+
+
+def is_part_of(hub: Layout, member: Layout) -> bool:
+    """Returns whether a wipe of the hub deletes this member."""
+    return member.root.is_relative_to(hub.root) or is_made_by(member.root, "federation")
+
+
+def _wipe_world(layout: Layout) -> None:
+    for member in layout.members().values():
+        if is_part_of(layout, member):
+            _wipe(member)
+        else:
+            layout.unlink(member)
+            clear_leftovers(member.root)
+    _wipe(layout)
 
 
 def clear_up(layout: Layout) -> None:

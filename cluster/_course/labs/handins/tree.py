@@ -6,7 +6,6 @@ import os
 import re
 import stat
 import tarfile
-import tempfile
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -17,6 +16,7 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.prefixes import common_prefix_length
+from cluster._world.proc.scratch import scratch_folder
 
 MAX_BYTES, MAX_FILES, MAX_NESTED_ZIPS = 256 << 20, 50_000, 3
 _CLUTTER = ("__MACOSX", "__pycache__", "Thumbs.db", "desktop.ini")
@@ -223,7 +223,7 @@ def without_wrappers(tree: Tree) -> dict[Name, File]:
 @contextmanager
 def written(tree: Tree) -> Iterator[Path]:
     """Yields a temporary folder with the files of an `opened` tree. Raises UsageError if they cannot be written."""
-    with tempfile.TemporaryDirectory(prefix="capstan-hand-in-") as folder:
+    with scratch_folder("capstan-hand-in-") as folder:
         for name, file in without_wrappers(tree).items():
             path = Path(folder, *name)
             try:
@@ -232,4 +232,4 @@ def written(tree: Tree) -> Iterator[Path]:
                 path.chmod(0o755 if file.executable else 0o644)
             except OSError as error:
                 raise UsageError(f"cannot be unpacked: {error.strerror}", place="/".join(name)) from None
-        yield Path(folder)
+        yield folder

@@ -8,7 +8,6 @@ import select
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -21,6 +20,7 @@ from cluster._course.labs.process.modules import PREFIX
 from cluster._course.labs.process.signals import KilledError, outside_signal
 from cluster._course.labs.process.values import decode, encode
 from cluster._world.proc.platform import IS_LINUX
+from cluster._world.proc.scratch import scratch_folder
 from cluster._world.proc.supervisor.os_process import state_of
 
 SILENT_SECONDS = 50.0
@@ -111,7 +111,7 @@ class SolutionProcess:
         raise SolutionError(str(value)) if outcome == "raised" else self._ended(str(value))
 
     def _start(self) -> None:
-        folder = self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="capstan-lab-"))
+        folder = self._cleanup.enter_context(scratch_folder("capstan-lab-"))
         # Through `env`, so that the wrapper has the grader's variables and the solution has none of them.
         variables = ["env", "-i", "PYTHONHASHSEED=0", f"PYTHONPATH={Path(__file__).parents[4]}"]
         variables += [f"{name}={os.environ[name]}" for name in ("LD_LIBRARY_PATH",) if name in os.environ]

@@ -12,9 +12,7 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.execution.backups import OLD_BACKUP
-from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE
 from cluster._library.connection.session import Session, folder, own_folder, suggest
-from cluster._library.lifecycle.certificates import PKI
 from cluster._library.lifecycle.subfolders import prepare_for_new
 from cluster._library.notices import warn_of_private_file
 from cluster._library.storage.backup import MOST, inspect, restore_cluster, take, take_from_disk
@@ -28,7 +26,9 @@ def _summary(data: dict[str, Any]) -> str:
     if data["encrypted"]:
         names = ", ".join(data["encrypted"])
         count = sum(data["encrypted"].values())
-        text += f"\nit holds {counted(count, 'value')} encrypted with {names}: keep {PKI}/{ENCRYPTION_FILE} too"
+        text += f"\nit holds {counted(count, 'value')} encrypted with {names}"
+        if keys := data.get("keys_file"):
+            text += f"; keep {keys} beside it, which has the keys and lets anyone read them"
     return text
 
 
@@ -52,7 +52,8 @@ def _say(output: str, data: dict[str, Any], text: str) -> int:
 async def backup_command(file: Path, member: str, output: str, cluster: str, from_disk: bool = False) -> int:
     """Write all objects at one revision and the cluster's options to FILE, and check it.
 
-    The store goes on serving. The contents of volumes, your images and the keys of Secrets are not in the file."""
+    The keys of its Secrets go into FILE.keys, where `store restore` finds them. The store goes on serving. The
+    contents of volumes and your images are not in the backup."""
     if from_disk:
         data = await take_from_disk(folder(cluster), file, member)
         _warn_if_secret(folder(cluster), file)
@@ -100,7 +101,7 @@ def verify_command(file: Path, output: str) -> int:
     default=None,
     help="Move stored addresses to 127.SUBNET.x.y.  [default: the backup's subnet, or a free one if that is taken]",
 )
-@click.option("--keys", type=click.Path(path_type=Path), help="The file pki/encryption.yaml of the old cluster.")
+@click.option("--keys", type=click.Path(path_type=Path), help="The keys of its Secrets.  [default: FILE.keys]")
 @click.option(
     "--bump-revision",
     "--bump",

@@ -17,17 +17,20 @@ from cluster._kubernetes.addons import ingress, kube_dns
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import key_of
 from cluster._kubernetes.apiserver.registry.service_allocator import allocation_keys
-from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX
+from cluster._kubernetes.pki.certificate_store import CertificateStore
+from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX, read_encryption_config
 from cluster._kubernetes.topology import PORTS, members, workers
 from cluster._library.connection.session import folder, load_spec, save_spec
 from cluster._library.doctor.examine import examine
 from cluster._library.lifecycle.certificates import make_identities
 from cluster._library.lifecycle.startup import check_before_start
 from cluster._library.spec import audit_policy
+from cluster._library.storage import backup_keys
 from cluster._library.storage.backup import inspect, recover, restore_cluster, take_from_disk
 from cluster._library.storage.backup_setup import Setup, infer_spec
 from cluster._library.storage.disks import member_folders, state_of
 from cluster._library.storage.stored_objects import apply_writes, objects, plan_move, service_subnets
+from cluster._world.proc import disk_swap
 from cluster._world.proc.disk.disk import ProcDisk
 from cluster._world.proc.layout import Layout
 from cluster._world.wire import pack
@@ -128,6 +131,31 @@ def before_start(where):
     asyncio.run(check_before_start(where, load_spec(where)))
 
 
+def test_the_keys_of_an_earlier_backup_of_that_name_are_kept(tmp_path):
+    names = []
+    for name in ("old", "new"):
+        where = cluster(tmp_path, name=name)
+        (where / "pki").mkdir()
+        names.append(CertificateStore(where / "pki").add_encryption_key())
+        backup_keys.require_room_for_keys(where, tmp_path / "nightly")
+        file = backup_keys.save_keys(where, tmp_path / "nightly")
+    assert list(read_encryption_config(str(file)).keys) == names[::-1]
+    (tmp_path / "latest").symlink_to("nightly")
+    assert backup_keys.take_keys(tmp_path / "fresh", tmp_path / "latest", names)
+    assert backup_keys.missing_keys(tmp_path / "fresh", names) == []
+
+
+def test_a_restore_removes_what_a_killed_one_has_left(tmp_path, monkeypatch):
+    with monkeypatch.context() as killed:
+        killed.setattr("os.getpid", lambda: 99_999_999)  # no process has this ID
+        disk_swap.stage(tmp_path, {"a": {"f": b""}}, {})
+    (tmp_path / "restoring-k3j_x9qa.part").mkdir()  # of an earlier release
+    assert len(list(tmp_path.iterdir())) == 2
+    going_on = disk_swap.stage(tmp_path, {"a": {"f": b"1"}}, {})
+    assert {disk_swap.stage(tmp_path, {}, {}), going_on} == set(tmp_path.iterdir())
+    assert (going_on / "incoming/a/f").read_bytes() == b"1"
+
+
 # ── what a backup carries ────────────────────────────────────────────────────────────────────────────────────
 
 
@@ -166,7 +194,7 @@ def test_the_commands_say_what_is_in_a_backup_and_what_is_not(tmp_path, monkeypa
         assert main(line.split()) == 0
         said = capsys.readouterr().out
         assert warning in said
-        assert "does not hold the contents of volumes, your images, or the keys" in said
+        assert "does not hold the contents of volumes, or your images" in said
         assert "profile kubernetes, zones a,b, dns, ingress, cloud, without proxy" in said
 
 

@@ -67,8 +67,8 @@ def test_list_by_component(capsys: pytest.CaptureFixture[str]) -> None:
     [
         (["bound-agian"], "no planted bug 'bound-agian'; did you mean 'bound-again'?"),
         (["--scenario", "nmaes"], "no scenario 'nmaes'; did you mean 'names'?"),
-        (["--seeds", "9:3"], "--seeds: '9:3' is not a range of seeds; a number of seeds, or FROM:TO"),
-        (["--seeds", "many"], "--seeds: 'many' is not a range of seeds; a number of seeds, or FROM:TO"),
+        (["--seeds", "9:3"], "--seeds: seeds '9:3' are none; 1000, or 500:1500"),
+        (["--seeds", "many"], "--seeds: seeds 'many' are not a number; 1000, or 500:1500"),
         (["-o", "yaml"], "-o: unknown output format 'yaml'; json"),
         (["bound-again", "--component", "proxy"], "--component: no bug of proxy among these"),
     ],

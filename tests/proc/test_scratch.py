@@ -1,0 +1,46 @@
+"""A command that is killed leaves nothing in the system's temporary folder."""
+
+import os
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from cluster._entrances.cli.main import main
+from cluster._world.proc.scratch import scratch_folder
+from cluster._world.proc.supervisor.os_process import descendants
+from tests.cluster.course.labs.folders import solve
+from tests.proc.harness import until
+
+pytestmark = pytest.mark.proc
+
+
+def kill_when_busy(folder, *words):
+    """Kills the command as soon as it has a temporary folder, and waits until that is gone."""
+    temporary = folder / "tmp"
+    temporary.mkdir()
+    program = "import sys; from cluster._entrances.cli.main import main; main(sys.argv[1:])"
+    environment = {**os.environ, "TMPDIR": str(temporary)}
+    with subprocess.Popen([sys.executable, "-c", program, "-C", folder, *words], env=environment) as command:
+        try:
+            until(lambda: list(temporary.glob("capstan-*")))
+            # The command's processes begin right after the one that watches the folder.
+            until(lambda: len(descendants(command.pid)) > 1)
+        finally:
+            command.kill()
+    assert command.returncode == -signal.SIGKILL
+    until(lambda: not list(temporary.iterdir()))
+
+
+def test_a_killed_grading(tmp_path):
+    (tmp_path / "key").write_text("0123456789abcdef")
+    assert main(["-C", str(tmp_path), "lab", "start", "2", "ada", "--student", "ada"]) == 0
+    solve(tmp_path / "ada", "2", "ada")
+    kill_when_busy(tmp_path, "lab", "grade", "ada", "--key", "key", "--jobs", "1")
+
+
+def test_a_folder_is_removed_at_the_end_of_its_block():
+    with scratch_folder() as folder:
+        (folder / "closed").mkdir(0)
+    assert not folder.exists()
