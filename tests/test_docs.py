@@ -95,11 +95,11 @@ def test_the_site_has_the_colours_and_the_logo_of_the_live_page():
     assert (DOCS / "theme/icon.svg").read_text() == (ROOT / "cluster/_entrances/ui/assets/icon.svg").read_text()
 
 
-def test_the_readme_gives_the_first_count_beside_the_agreement_of_two_real_runs():
+def test_the_readme_gives_the_agreement_of_two_real_runs():
+    """tests/fidelity/stories/test_ranges.py has that of the simulator."""
     evidence = (DOCS / "reference/evidence.md").read_text()
-    for row, words in (("real runs agree", "simulated reactions"), ("real run with the first", "reactions")):
-        count, share = re.search(row + r" \| ([\d,]+ of [\d,]+) (\(.*?\))", evidence).groups()
-        assert f"{count} {words} {share}" in README
+    count, share = re.search(r"agrees with the first in\s+(\d+ of \d+) observations (\(.*?\))", evidence).groups()
+    assert f"{count} reactions {share}" in README
 
 
 def command_lines(text):

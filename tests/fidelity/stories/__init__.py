@@ -12,4 +12,5 @@ recorder       follows the objects through all apiservers at once
 changes        reduces a run to the changes that a user sees, under names that are the same in every run
 comparison     holds one run's changes against those of real runs
 section        measures, keeps, compares and prints
+ranges         counts the agreement over all kept stories and five seeds of the simulator
 """
