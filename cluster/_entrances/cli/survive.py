@@ -134,7 +134,7 @@ def describe(survival: Survival, *, details: bool = False) -> str:
         words = ["apply", path(diff.file)] if is_here else ["-C", diff.root, "apply", str(survival.folder / diff.file)]
         ending.append(("Mend", shlex.join(["git", *words])))
         if diff.file in survival.files_with_secrets:
-            ending.append(("Note", "The diff shows a secret value, because git needs that line to apply it."))
+            ending.append(("Note", "The diff shows a value that may be secret, because it needs that line to apply."))
     if not details:
         return terminal.screen(report_of(survival), ending, width)
     whole = terminal.details(report_of(survival), path, command, width)

@@ -162,6 +162,8 @@ class Answer:
     """Why a change was not tried, by its title, such as "the autoscaler of Deployment web"."""
     replaceable: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """Each Service has here those of its workloads whose evicted pods are replaced at once."""
+    files_with_secrets: tuple[str, ...] = ()
+    """The files in its folder that need a secret value, and hold it."""
 
     @property
     def made(self) -> list[CutResult]:

@@ -375,4 +375,6 @@ def limits(answer: Answer) -> list[str]:
         said = ["The containers were real, but only their answers were counted, never the consistency of your data."]
     if answer.is_shortened:
         said.append("Kubernetes' long waits were shortened and converted back. With --seconds they take their time.")
+    if answer.files_with_secrets:
+        said.append(f"These files contain secret values, so do not publish them: {listed(answer.files_with_secrets)}.")
     return said

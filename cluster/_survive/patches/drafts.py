@@ -3,16 +3,18 @@
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator
+from itertools import chain
 from pathlib import Path
 from typing import Any, Protocol
 
 import yaml
 
 from cluster._base.errors import UsageError
-from cluster._experiments.history.secret_values import Secrets
-from cluster._survive.application.model import Manifest
+from cluster._survive.application.model import Application, Manifest
 from cluster._survive.patches import hunks, yaml_edits
+from cluster._survive.patches.literals import literals_in, literals_of
 from cluster._survive.sources.gitops.checkout import FETCHED
+from cluster._survive.sources.output_filter import OutputFilter
 
 
 class Unfit(Exception):
@@ -73,24 +75,32 @@ class Files:
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(self.text(file).encode() if self.touches([file]) else file.read_bytes())
 
-    def diff(self, secrets: Secrets) -> tuple[str, Path]:
-        """Returns a unified diff, and the folder in which to apply it: the current one, if all files are below it."""
+    def diff(self, output: OutputFilter, application: Application) -> tuple[str, Path]:
+        """Returns a unified diff, and the folder in which to apply it: the current one, if all files are below it.
+
+        `output` learns the lines of it that could be secret. `application` is that of the files as they are."""
         here = real_path(Path.cwd())
         root = here
         if not all(file.is_relative_to(here) for file in self.changed):
             root = Path(os.path.commonpath([file.parent for file in self.changed]))
-        return "".join(line for file in sorted(self.changed) for line in self._diff_of(file, root, secrets)), root
+        values = {value for manifest in application.manifests.values() for value in literals_of(manifest.object)}
+        diffs = (self._diff_of(file, root, output, values) for file in sorted(self.changed))
+        return "".join(chain.from_iterable(diffs)), root
 
-    def _diff_of(self, file: Path, root: Path, secrets: Secrets) -> Iterator[str]:
+    def _diff_of(self, file: Path, root: Path, output: OutputFilter, values: set[str]) -> Iterator[str]:
         # Without git's own header line, git takes the paths from the current folder, and not from the repository's top.
         old, new = (_quoted(f"{side}/{file.relative_to(root)}") for side in "ab")
-        before = _original(file)
-        secrets.add_file(before)  # it may have a value that another file overrides, and so no object has
-        found = hunks.hunks_of(before, self.changed[file], secrets.lines_in(before, is_source=True))
+        before, after = _original(file), self.changed[file]
+        output.secrets.add_file(before)  # it may have a value that another file overrides, and so no object has
+        literals = literals_in(before)
+        secret = output.secrets.lines_in(before, is_source=True).union(*(literal.lines for literal in literals))
+        # A new line has one of the user's values if it copies it, as a new probe does with the command of another.
+        own = values | {literal.value for literal in literals}
+        copied = {number for literal in literals_in(after) if literal.value in own for number in literal.lines}
+        found = hunks.hunks_of(before, after, secret, copied)
         if found:
             yield f"--- {old if file.exists() else '/dev/null'}\n+++ {new}\n"
-        # A short value is known only by its place in the file. In the diff, the filter knows it by its line.
-        secrets.add_values(line.text.strip() for hunk in found for line in hunk if line.is_secret)
+        output.learn_lines(line.sign + line.text for hunk in found for line in hunk if line.is_secret)
         yield from map(hunks.text_of, found)
 
 

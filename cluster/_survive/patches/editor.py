@@ -97,7 +97,7 @@ class Editor:
                 if form.is_touched(files):
                     rendered[source] = [each for each in form.read(files) if self._belongs(each, source)]
         application = self._read(rendered, wishes)
-        diff, root = files.diff(self._sources.output.secrets)
+        diff, root = files.diff(self._sources.output, self._application)
         return Draft(diff, str(root), application, {}, values)
 
     def _belongs(self, manifest: Manifest, source: str) -> bool:

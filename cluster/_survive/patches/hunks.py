@@ -22,9 +22,9 @@ class Line(NamedTuple):
     is_secret: bool = False
 
 
-def hunks_of(before: str, after: str, secret: Container[int]) -> list[list[Line]]:
-    """Returns the lines to show. `secret` has numbers of lines in the old text, from 0."""
-    lines = _sparing_last_line(list(_compared(before, after, secret)))
+def hunks_of(before: str, after: str, secret: Container[int], new_secret: Container[int] = ()) -> list[list[Line]]:
+    """Returns the lines to show. `secret` has numbers of lines in the old text, and `new_secret` in the new, from 0."""
+    lines = _sparing_last_line(list(_compared(before, after, secret, new_secret)))
     shown: set[int] = set()
     for at, line in enumerate(lines):
         if line.sign != " ":
@@ -50,7 +50,7 @@ def text_of(hunk: Sequence[Line]) -> str:
     return "".join(pieces)
 
 
-def _compared(before: str, after: str, secret: Container[int]) -> Iterator[Line]:
+def _compared(before: str, after: str, secret: Container[int], new_secret: Container[int]) -> Iterator[Line]:
     old, new = (re.findall(r"[^\n]*\n|[^\n]+", text) for text in (before, after))
     for tag, old_start, old_end, new_start, new_end in SequenceMatcher(None, old, new).get_opcodes():
         if tag == "equal":
@@ -60,14 +60,14 @@ def _compared(before: str, after: str, secret: Container[int]) -> Iterator[Line]
         for at in range(old_start, old_end):
             yield Line("-", old[at], at, new_start, at in secret)
         for at in range(new_start, new_end):
-            yield Line("+", new[at], old_end, at)
+            yield Line("+", new[at], old_end, at, at in new_secret)
 
 
 def _sparing_last_line(lines: list[Line]) -> list[Line]:
     """If a secret last line only gets the line break that it lacked, adds that break by itself."""
     for at, (above, old, new) in enumerate(zip(lines, lines[1:], lines[2:], strict=False), 1):
         if old.is_secret and above.sign == " " and new.text == f"{old.text}\n":
-            line_break = new._replace(text="\n", new=new.new + 1)
+            line_break = new._replace(text="\n", new=new.new + 1, is_secret=False)
             return [*lines[:at], old._replace(sign=" "), line_break, *lines[at + 2 :]]
     return lines
 
@@ -76,6 +76,8 @@ def _context(lines: Sequence[Line], change: int, direction: int) -> Iterator[int
     for distance in range(1, _CONTEXT + 1):
         at = change + direction * distance
         if not 0 <= at < len(lines) or lines[at].is_secret:
+            return
+        if "#" in lines[at].text:  # a comment may say anything
             return
         yield at
 

@@ -24,7 +24,9 @@ from cluster._survive.application.options import Options
 from cluster._survive.sources import kustomizations
 from cluster._survive.sources.chart_values import VALUES, known_values
 
-WARNING = "# This file needs the value of a Secret, a password or a token, and holds it. Do not publish it.\n"
+WARNING = (
+    "# This file needs a value that may be secret, such as a password or a token, and holds it. Do not publish it.\n"
+)
 _PROSE = (
     *("services", "notes", "untried", "problem", "sentence", "advice", "condition", "cost", "event", "gain"),
     *("entrance", "claim", "reason", "hint", "mended", "left_out", "remedy", "command", "why_accepted"),
@@ -41,6 +43,7 @@ class OutputFilter:
     def __init__(self) -> None:
         self.secrets = Secrets(placeholder=stand_ins.VALUE)
         self.files_with_secrets: set[str] = set()
+        self._secret_lines: set[str] = set()
 
     # ── learning ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -73,13 +76,18 @@ class OutputFilter:
         defaults = known_values(chart).items()
         self.secrets.add({".".join(key): value for key, value in defaults if not isinstance(value, Mapping)})
 
+    def learn_lines(self, lines: Iterable[str]) -> None:
+        """Learns lines of a diff whose values could be secret. Only their place in the user's file shows that."""
+        self._secret_lines.update(line.removesuffix("\n") for line in lines)
+
     # ── masking ──────────────────────────────────────────────────────────────────────────────────────────────
 
     def file(self, name: str, text: str) -> str:
         """Returns what to write into a file of a study. Only a log does without the values."""
         if name.endswith(".log"):
             return self.secrets.in_text(text)
-        if not self.secrets.lines_in(text):
+        has_secret_line = name.endswith(".diff") and not self._secret_lines.isdisjoint(text.split("\n"))
+        if not has_secret_line and not self.secrets.lines_in(text):
             self.files_with_secrets.discard(name)
             return text
         self.files_with_secrets.add(name)

@@ -3,6 +3,7 @@
 import json
 import random
 import subprocess  # noqa: TID251  # only git itself can say whether a diff applies
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ from cluster._survive.command import request
 from cluster._survive.command.settings_files import read_baseline
 from cluster._survive.patches import hunks
 from cluster._survive.patches.editor import Editor
+from cluster._survive.patches.literals import literals_in
 from cluster._survive.report.result import Survival
 from cluster._survive.sources.output_filter import WARNING, OutputFilter
 from cluster._survive.sources.reading import Sources
@@ -22,7 +24,7 @@ from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.executor import Step
 from tests import secret_search
 from tests.cluster.survive.applications import deployment, obj, service
-from tests.cluster.survive.test_diff import guard, two, write
+from tests.cluster.survive.test_diff import guard, in_pod, two, write
 from tests.kubernetes_binaries import require_kubernetes
 from tests.secret_search import encoded, has_value
 
@@ -95,6 +97,84 @@ def test_the_context_of_a_diff_stops_at_a_secret(ending):
     diff = applied_diff("app.yaml", two(), guard())
     assert ("Qz7" in diff, WARNING in diff) == (False, False)
     assert list(yaml.safe_load_all(Path("app.yaml").read_text()))[-1]["kind"] == "PodDisruptionBudget"
+
+
+HEAD = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: nginx
+"""
+CARRIERS = [
+    "env:\n- {name: A, value: Qz7}",
+    "env:\n- name: A\n  value: >\n    name: Qz7",
+    "env:\n- name: A\n  value: '77'  # Qz7",
+    "args: [a,\n  Qz7]",
+    "command:\n- Qz7",
+    "readinessProbe: {exec: {command: [ping, -pQz7]}}",
+    "readinessProbe: {httpGet: {port: 80, path: /ready/Qz7}}",
+    "readinessProbe: {httpGet: {port: 80, httpHeaders: [{name: A, value: Qz7}]}}",
+    "stdin: false\n# the login is Qz7\ntty: false",
+]
+
+
+def patched(**container):
+    return in_pod("patched", {"containers": [{"name": "web", **container}]})
+
+
+@pytest.mark.parametrize("carrier", CARRIERS)
+@pytest.mark.parametrize("tool", [["git", "apply"], ["patch", "-p1"]], ids=["git", "patch"])
+def test_the_context_of_a_diff_has_no_literal_value_whatever_it_is_called(carrier, tool):
+    write("app.yaml", HEAD + textwrap.indent(carrier, " " * 8) + "\n---\n" + yaml.safe_dump(service()))
+    sources = Sources(["app.yaml"])
+    draft = Editor(sources, take_in(sources.read())[0]).draft(
+        [patched(lifecycle={"preStop": {"sleep": {"seconds": 5}}})]
+    )
+    diff = sources.output.file("mend.diff", draft.diff)
+    assert ("Qz7" in diff, sources.output.files_with_secrets) == (False, set())
+    subprocess.run(tool, input=diff.encode(), check=True)
+    (container,) = next(yaml.safe_load_all(Path("app.yaml").read_text()))["spec"]["template"]["spec"]["containers"]
+    assert container["lifecycle"] == {"preStop": {"sleep": {"seconds": 5}}}
+
+
+@pytest.mark.parametrize(
+    ("written", "change"),
+    [
+        ("readinessProbe: {exec: {command: [Qz7]}}", {"livenessProbe": {"exec": {"command": ["Qz7"]}}}),
+        ("readinessProbe: {exec: {command: [Qz7]}, periodSeconds: 30}", {"readinessProbe": {"periodSeconds": 5}}),
+        ("imagePullPolicy: Always\nargs: [Qz7]", {"imagePullPolicy": "IfNotPresent"}),
+        ("stdin: false\n# - {name: A, value: Qz7}", {"stdin": True}),
+    ],
+    ids=["copied", "changed", "below a change", "switched off"],
+)
+def test_a_diff_that_needs_a_literal_value_is_named(written, change):
+    write("app.yaml", HEAD + textwrap.indent(written, " " * 8) + "\n")
+    diff = applied_diff("app.yaml", patched(**change))
+    assert ("Qz7" in diff, diff.startswith(WARNING)) == (True, True)
+
+
+@pytest.mark.parametrize(
+    ("text", "lines"),
+    [
+        ("replicas: 1\ndb: {name: Qz7}\npin: 123456\nport: 8080\nresources: {cpu: 100m}\n", {1, 2}),
+        ("apiVersion: v1\nkind: A\nmetadata:\n  name: &a Qz7\nspec:\n  args: [*a]\n  login: Qz7\n", {3, 6}),
+        ("resources: [app.yaml, ../base]\nbases: ['https://Qz7.invalid/a']\n", {1}),
+        ('name: {{ include "web.name" . }}\nenv:\n{{- if .Values.a }}\n- name: A\n  value: Qz7\n{{- end }}\n', {4}),
+        ('replicas: {{ .Values.a }}\nargs:\n- {{ default "Qz7" .Values.b }}\n- "1"\nimage: nginx\n', {2, 3}),
+        ("name: {{ .Values.a }}\nscript: |\n  name: Qz7\nports:\n- containerPort: 8080\n", {2}),
+    ],
+    ids=["values", "a custom resource", "a kustomization", "a template", "a default", "a block"],
+)
+def test_the_lines_of_a_file_that_could_be_secret(text, lines):
+    assert {number for literal in literals_in(text) for number in literal.lines} == lines
 
 
 def test_git_applies_hunks_whichever_lines_are_secret():
