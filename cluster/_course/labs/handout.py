@@ -21,6 +21,7 @@ from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, UNSAFE_WA
 from cluster._course.labs.scenarios import preparing
 from cluster._course.labs.submission import ANSWERS, FORMAT, IDENTITY, Submission, read_submission
 from cluster._course.labs.trials.registry import RULES
+from cluster._experiments.history.secret_values import PRIVATE, Secrets
 
 
 def start(
@@ -115,11 +116,16 @@ def copy_lab(lab: Lab, folder: Path) -> None:
         shutil.copytree(lab.folder, draft, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
 
 
-def write_folder(files: Mapping[str, str], folder: Path) -> None:
+def write_folder(files: Mapping[str, str], folder: Path) -> list[Path]:
+    """Returns the files that only their owner can read, because they have a secret value."""
+    private = [name for name, text in files.items() if name.endswith(".yaml") and Secrets.of_text(text)]
     with new_folder(folder) as draft:
         for name, text in files.items():
             (draft / name).parent.mkdir(exist_ok=True)
             (draft / name).write_text(text, encoding="utf-8")
+        for name in private:
+            (draft / name).chmod(PRIVATE)
+    return [folder / name for name in private]
 
 
 @contextmanager

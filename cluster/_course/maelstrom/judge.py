@@ -20,6 +20,7 @@ from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import verdict_of
 from cluster._experiments.execution import run_directory
 from cluster._experiments.history.run import Run
+from cluster._experiments.history.secret_values import Secrets
 
 _MISSED_RATE = 0.9
 """A smaller share of the requests that `--rate` asks for is reported, unless chance explains it."""
@@ -44,6 +45,10 @@ def judge(settings: Settings, folder: Path, replay: str = "", *, twice: bool = T
         verdict = verdict_of(aimed, tuple(map(CheckResult, findings)))
     if played.behind:
         verdict = replace(verdict, caveats=(*verdict.caveats, _lateness(played)))
+    if secrets := Secrets(list(settings.argv), replay):
+        run = secrets.in_run(replace(run, meta=replace(run.meta, replay=secrets.in_text(replay))))
+        verdict = secrets.in_value(verdict)
+        played = replace(played, run=run)
     run_directory.write(run, verdict, folder)
     return played, verdict
 

@@ -7,6 +7,7 @@ moments         what a link holds, and its limits
 prompt          runs a typed command on the event loop that the cluster shares
 blocked_hosts   names the host and the line of the user's code that does not return
 lessons         the three shipped scenarios that stop and ask
+lesson_secrets  keeps secret values out of the lessons that a site has
 worker_loop     an event loop that hands control back to the browser whenever it is idle
 pyodide         the files that run in Pyodide before, or in place of, Capstan's libraries
 assets          the worker, the service worker, and what the page has only without a server

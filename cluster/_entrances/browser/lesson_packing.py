@@ -14,7 +14,9 @@ from pathlib import Path
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
 from cluster._base.user_modules import imports_in
+from cluster._entrances.browser.lesson_secrets import StandIns
 from cluster._entrances.browser.lessons import ENGINES, MOST_HOSTS, Origin, Packed
+from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import own_programs, writer
 from cluster._experiments.scenario.model import CheckSpec, Scenario
@@ -55,13 +57,23 @@ def _free_name(wanted: str, taken: dict[str, Packed]) -> str:
 def pack(scenario: Scenario, name: str, origin: Origin) -> Packed:
     """Raises UsageError if a browser could not play it."""
     _refuse_what_a_browser_lacks(scenario)
-    lesson = rehearsal.rehearse(scenario)
+    # What comes with Capstan is public already.
+    stand_ins = None if _is_shipped(scenario, origin) else StandIns(scenario)
+    public = stand_ins.scenario() if stand_ins else scenario
+    lesson = rehearsal.rehearse(public)
     if lesson.times[-1] > MOST_SECONDS:
         text = f"its last stop is at {lesson.times[-1]:.0f} s, and a browser plays {MOST_SECONDS:g} s"
         raise UsageError(text, place=scenario.place, remedy="shorten it, or play it with `ui FILE`")
     played = _without_own_checks(replace(lesson.scenario(), place=scenario.place))
     folder = Path(lesson.folder)
     sources = _sources([(folder / file).resolve() for file in _named_files(played)])
+    if stand_ins:
+        for file, source in sources.items():
+            stand_ins.refuse_secrets_in(file, source)
+        if stand_ins.places:
+            if _ending(public) != _ending(scenario):
+                raise stand_ins.needed()
+            notice(f"note: {scenario.place}: the site has stand-ins for what could be secret: {stand_ins.listed()}")
     root = Path(os.path.commonpath([folder, *sources]))
     files = {file.relative_to(root).as_posix(): text for file, text in sources.items()}
     text = writer.dump(_with_relative_paths(played, folder))
@@ -72,6 +84,16 @@ def pack(scenario: Scenario, name: str, origin: Origin) -> Packed:
     if files:
         _require_same_run(packed, played)
     return packed
+
+
+def _is_shipped(scenario: Scenario, origin: Origin) -> bool:
+    return origin != "own" or Path(scenario.folder).resolve().is_relative_to(SHIPPED.resolve())
+
+
+def _ending(scenario: Scenario) -> list[str]:
+    """Returns the outcomes of a run and of its checks. Its digest would differ, since the names of pods do."""
+    verdict = evaluate(simulate(scenario, scenario.seed), scenario.checks)
+    return [verdict.outcome, *(result.finding.outcome for result in verdict.results)]
 
 
 def _refuse_what_a_browser_lacks(scenario: Scenario) -> None:

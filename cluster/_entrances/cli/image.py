@@ -60,7 +60,10 @@ def ls_command(output: str) -> None:
     registry = local_registry()
     built = {reference: image for reference in registry.references() if (image := registry.find(reference))}
     if output == "json":
-        print(out.to_json([*(_data(*each) for each in built.items()), *map(_builtin_data, CATALOGUE)]))
+        from cluster._experiments.history.secret_values import Secrets  # a slow import that the table does without
+
+        listed = [Secrets().in_data(_data(*each)) for each in built.items()]  # `image inspect` has the values
+        print(out.to_json([*listed, *map(_builtin_data, CATALOGUE)]))
         return
     rows = []
     for reference, image in built.items():

@@ -44,6 +44,7 @@ from cluster._entrances.cli.lab_run import run_command, split_words
 from cluster._entrances.cli.lab_up import up_command
 from cluster._entrances.cli.lab_verify import verify_command
 from cluster._entrances.cli.output import render_table
+from cluster._library.notices import warn_of_private_file
 from cluster._library.spec.option_names import renamed
 
 KEY_BYTES, INPUT, HAND_IN = lab_options.KEY_BYTES, lab_options.INPUT, lab_options.HAND_IN
@@ -298,7 +299,8 @@ def new_command(folder: Path, name: str, scenarios: Sequence[Path] = (), given: 
     if name if scenarios else given:
         raise UsageError("--given goes with --scenario, and --template goes without it")
     if scenarios:
-        handout.write_folder(new_lab.files_of_new_lab(scenarios, given), folder)
+        for file in handout.write_folder(new_lab.files_of_new_lab(scenarios, given), folder):
+            warn_of_private_file(file)
         click.echo(f"Students get {folder / 'reference'} without the lines between `{marks.BEGIN}` and `{marks.END}`.")
         click.echo(f"Write the task in {folder / 'README.md'}, divide the points in {folder / 'lab.yaml'}, and run")
     else:

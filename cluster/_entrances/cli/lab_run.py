@@ -40,6 +40,7 @@ from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.verdict import headline, to_data
 from cluster._library.connection.session import STATE
 from cluster._library.experiments.run_folders import new_folder
+from cluster._library.notices import warn_of_secrets
 from cluster._world.proc.remove_tree import remove_tree
 
 MAX_NODES, MAX_CLIENTS, MAX_REQUESTS = options.MAX_NODES, options.MAX_CLIENTS, options.MAX_REQUESTS
@@ -173,6 +174,8 @@ def run_command(output: str, test_count: int, twice: bool, log_stderr: bool, log
         except UsageError:
             remove_tree(folder)
             raise
+        if played.run.meta.has_secrets:
+            warn_of_secrets(folder)
         if part is parts[0]:
             results.clear()
         results.append(_to_data(played, verdict, folder, part.number))

@@ -47,6 +47,8 @@ _LONGEST_REREAD = 256
 """A value that is no credential is searched for pairs only up to this length, which keeps the time linear."""
 _WITHOUT_NAME = (
     re.compile(r"(?<=://)[^\s:/@]*:(?P<value>[^\s/]+)(?=@)"),
+    re.compile(r"(?:(?<=http://)|(?<=https://))(?P<value>[^\s:/@]+)(?=@)"),  # a key in the place of the user
+    re.compile(r"(?<![\w.:/-])[\w.-]+:(?!//)(?P<value>[^\s@]{1,256})(?=@(?:tcp|unix)\()"),  # Go's driver for MySQL
     re.compile(r"""(?<!\S)(?:-u|--user) +["']?[^\s:]+:(?P<value>[^\s"']+)"""),
     re.compile(rf"(?:Bearer|(?<=: )Basic) +{_VALUE.pattern}"),
     re.compile(r"(?<![\w-])(?P<value>eyJ[\w-]{8,}\.[\w-]{8,}(?:\.[\w-]*)?)"),  # a JSON Web Token
@@ -127,6 +129,11 @@ def credentials_in(text: str) -> Iterator[Credential]:
     """Yields the credentials in an address, a command line, or lines of settings."""
     for pattern in _BEFORE_VALUE:
         yield from _named_credentials(text, pattern)
+    yield from unnamed_credentials_in(text)
+
+
+def unnamed_credentials_in(text: str) -> Iterator[Credential]:
+    """Yields those that their form alone gives away."""
     for pattern in _WITHOUT_NAME:
         for match in pattern.finditer(text):
             if is_literal(match["value"]):

@@ -121,6 +121,8 @@ class SecretPlaces:
             self.names.update(str(metadata.get(field)) for field in ("name", "namespace"))
         if isinstance(data.get("image"), str) and "name" in data:
             self.names.update((data["image"], str(data["name"])))
+        if "//json-schema.org/" in str(data.get("$schema")):  # it describes fields such as `password`
+            return data
         if data.get("kind") == "Secret":
             return self._in_secret(data)
         if "body" in data and ("call" in data or ("targets" in data and "kind" in data)):
@@ -212,7 +214,7 @@ class SecretPlaces:
             if masked != documents:
                 return "\n---\n".join(json.dumps(document, ensure_ascii=False) for document in masked)
             return self._mask_known(text)
-        if _PRIVATE_KEY.search(text):
+        if has_private_key(text):
             return str(self.hide(text))
         for match in _COMPARISON.finditer(text):
             self._collect(match[2].strip("\"'"), is_encoded=True)
@@ -230,6 +232,10 @@ class SecretPlaces:
             else:
                 self._collect_token(credential.value)
         return with_masks(text, (credential.span for credential in found))
+
+
+def has_private_key(text: str) -> bool:
+    return _PRIVATE_KEY.search(text) is not None
 
 
 def _is_added_hosts(data: Any) -> bool:

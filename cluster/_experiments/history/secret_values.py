@@ -14,13 +14,15 @@ with `mode_for`, because a replay needs its values.
 import re
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass, replace
+from functools import lru_cache
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cluster._base.added_hosts import AddedHosts
 from cluster._base.errors import UsageError
 from cluster._base.secret_notes import note_values
-from cluster._experiments.history.credentials import credentials_in, is_literal
+from cluster._experiments.history.credentials import credentials_in, is_literal, unnamed_credentials_in
+from cluster._experiments.history.literal_places import may_have_literals, without_literals
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
@@ -32,7 +34,7 @@ from cluster._experiments.history.run import (
     TimelineEvent,
 )
 from cluster._experiments.history.secret_places import SecretPlaces, documents_in, without_compared_values
-from cluster._experiments.history.secret_search import MASK, MIN_LENGTH, SecretSearch
+from cluster._experiments.history.secret_search import MASK, MIN_LENGTH, SecretSearch, with_masks
 from cluster._world.decisions import own_words
 from cluster._world.decisions.values import DECISION
 from cluster._world.journal import JOURNAL_SPOOLING, Record
@@ -57,6 +59,10 @@ _QUOTING = frozenset("message error text line output".split())
 """These fields of a journal's note quote a program, even if they have a single word."""
 _PASSWORD_FACT = re.compile(r"(password|passwd|passphrase|api[-_]?key)$", re.IGNORECASE)
 """Facts have fewer secret names than settings have, because algorithms pass tokens around and lock keys."""
+_TOKEN_FACT = re.compile(
+    r"(token|secret|credential|authorization|cookie|jwt|(access|secret|private)[-_]?key)s?$", re.IGNORECASE
+)
+"""Such a fact is secret unless it is a number, as a fencing token is, or the name of a host, as a ring's token is."""
 
 
 class _Scalar(NamedTuple):
@@ -106,7 +112,29 @@ class Secrets:
     def add_decisions(self, records: Iterable[Record]) -> None:
         """Learns the passwords that the user's hosts have stated as facts or shown, wherever they have got them."""
         facts = (fact for record in records for fact in _stated(record))
-        self.add_values(value for name, value in facts if _is_password_fact(name, value))
+        self.add_values(secret for name, value in facts for secret in self._secrets_of_fact(name, value))
+
+    def _secrets_of_fact(self, name: Any, value: Any) -> Iterator[str]:
+        if isinstance(value, Mapping):
+            for key, inner in value.items():
+                yield from self._secrets_of_fact(key, inner)
+        elif isinstance(value, list):
+            for item in value:
+                yield from self._secrets_of_fact(name, item)
+        elif self.is_secret_fact(name, value):
+            yield value
+        elif isinstance(value, str) and len(value) >= MIN_LENGTH:
+            yield from (credential.value for credential in unnamed_credentials_in(value))
+
+    def is_secret_fact(self, name: Any, value: Any) -> bool:
+        """Returns whether a value that the user's code has under this name is a password or a token."""
+        if not isinstance(value, str) or not isinstance(name, str):
+            return False
+        if _PASSWORD_FACT.search(name):
+            return is_literal(value)
+        if not _TOKEN_FACT.search(name) or not is_literal(value):
+            return False
+        return not value.isdecimal() and not self._search.is_part_of_name(value)
 
     def add_objects(self, kind: str, objects: Iterable[Mapping[str, Any]]) -> None:
         """Learns the values in a cluster's objects. Their statuses are left out, because these quote programs, and a
@@ -159,6 +187,10 @@ class Secrets:
         own = [value for value in places.values - self._search.values if not self._search.is_part_of_name(value)]
         return _with_texts(masked, SecretSearch(own, places.names).masked) if own else masked
 
+    def in_body(self, body: Any) -> Any:
+        """Masks the body of a component's message. ConfigMaps stay readable, since workloads keep their data there."""
+        return without_manifests_values(self.in_data(body), in_config_maps=False)
+
     def in_own_body(self, body: Any) -> Any:
         """Masks the body of a message of the user's hosts. A number such as a fencing `token` stays readable."""
         return self._with_public_numbers(self.in_data(body), body, "")
@@ -199,7 +231,7 @@ class Secrets:
     def in_record(self, record: Record) -> Record:
         """Returns a record of the journal without the learnt values. The words that its readers compare stay."""
         if record[4] == STATE:
-            return (*record[:5], with_values(record[5], self._in_shown))
+            return (*record[:5], with_values(record[5], self._in_fact))
         if len(record) != 6 or not isinstance(record[5], Mapping) or not (self._is_found or _own_facts(record)):
             return record
         data = self._in_note(record[5])
@@ -208,19 +240,19 @@ class Secrets:
             data["facts"] = {**data["facts"], own_words.FACTS: facts}
         return (*record[:5], data)
 
-    def _in_fact(self, name: str, value: Any) -> Any:
-        if _is_password_fact(name, value) or (type(value) is int and self.in_text(str(value)) == MASK):
-            return MASK
-        return self._in_value(value)
-
-    def _in_shown(self, name: Any, value: Any) -> Any:
+    def _in_fact(self, name: Any, value: Any) -> Any:
+        """Masks what a host has stated or shown under a name. It need not have been learnt."""
         if isinstance(value, dict):
-            return {self._in_shown(None, key): self._in_shown(key, inner) for key, inner in value.items()}
+            return {self._in_fact(None, key): self._in_fact(key, inner) for key, inner in value.items()}
         if isinstance(value, list):
-            return [self._in_shown(None, item) for item in value]
+            return [self._in_fact(name, item) for item in value]
         if isinstance(value, bytes):
             return self.in_text(value.decode(errors="surrogateescape")).encode(errors="surrogateescape")
-        return self._in_fact(name if isinstance(name, str) else "", value)
+        if self.is_secret_fact(name, value) or (type(value) is int and self.in_text(str(value)) == MASK):
+            return MASK
+        if isinstance(value, str) and len(value) >= MIN_LENGTH:
+            value = with_masks(value, (credential.span for credential in unnamed_credentials_in(value)))
+        return self._in_value(value)
 
     def _in_note(self, data: Any, field: str = "") -> Any:
         if isinstance(data, Mapping):
@@ -237,6 +269,7 @@ class Secrets:
         if run.meta.added:
             self.add_names(run.meta.machines)
             self.add_decisions(JOURNAL_SPOOLING.select(run.records, (DECISION, STATE)))
+        run = _without_manifests_values(run)
         if not self._is_found:
             return run
         meta = run.meta
@@ -253,16 +286,12 @@ class Secrets:
         )
 
     def _in_scenario(self, text: str) -> str:
-        import yaml  # `why` on a cluster does without it, here and below
-
-        from cluster._base.documents.dumper import Dumper
-
         documents = documents_in(text)
         masked = self.in_data(documents)
         if masked == documents:
             return self.in_text(text)
         # The text is written anew, because quotes, folded lines and comments may all hide a value from a search.
-        return str(yaml.dump_all(masked, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=110))
+        return _dumped(masked)
 
     def _in_operation(self, operation: Operation) -> Operation:
         if operation.kind == "read" and isinstance(operation.value, str):  # it is a request, which no check compares
@@ -333,7 +362,7 @@ class Secrets:
         # A value may be folded, so it reaches as far as the next key or value.
         for start, end in pairwise(sorted(starts)):
             if start in secret_starts:
-                found.update(range(start, end))
+                found.update(number for number in range(start, end) if lines[number].rstrip() not in ("", "---"))
         if is_source:
             found.update(number for number, line in enumerate(lines) if any(credentials_in(line.partition("#")[2])))
         return found
@@ -372,8 +401,33 @@ def _stated(record: Record) -> Iterable[tuple[str, Any]]:
     return values.items()
 
 
-def _is_password_fact(name: str, value: Any) -> bool:
-    return isinstance(value, str) and bool(_PASSWORD_FACT.search(name)) and is_literal(value)
+def without_manifests_values(data: Any, *, in_config_maps: bool = True) -> Any:
+    """Masks the variables, arguments and settings of the objects in plain data, whatever they are called."""
+    return without_literals(data, lambda _: MASK, in_config_maps=in_config_maps)
+
+
+def _without_manifests_values(run: Run) -> Run:
+    strikes = tuple(replace(fault, args=without_manifests_values(fault.args)) for fault in run.strikes)
+    if strikes != tuple(run.strikes):
+        run = replace(run, strikes=strikes)
+    text = _for_reports(run.masked_scenario or run.scenario)
+    return replace(run, masked_scenario=text) if text else run
+
+
+@lru_cache(maxsize=4)  # the seeds of one scenario have the same text
+def _for_reports(scenario: str) -> str:
+    """Returns the text of a scenario without the values of its manifests, or "" if it has none."""
+    documents = documents_in(scenario) if may_have_literals(scenario) else []
+    masked = without_manifests_values(documents)
+    return "" if masked == documents else _dumped(masked)
+
+
+def _dumped(documents: list[Any]) -> str:
+    import yaml  # `why` on a cluster does without it, here and below
+
+    from cluster._base.documents.dumper import Dumper
+
+    return str(yaml.dump_all(documents, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=110))
 
 
 def _with_texts(data: Any, change: Callable[[str], str]) -> Any:

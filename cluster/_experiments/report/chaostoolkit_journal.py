@@ -12,6 +12,7 @@ from typing import Any
 
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.history.run import InjectedFault, Role, Run, TimelineEvent
+from cluster._experiments.history.secret_values import without_manifests_values
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.verdict import could_not_start, outcome_word, reason
 
@@ -47,7 +48,7 @@ def write_journal(
         "chaoslib-version": TOOLKIT_VERSION,
         "platform": platform,
         "node": node,
-        "experiment": dict(experiment) if experiment is not None else _experiment(run, activities),
+        "experiment": _experiment(run, activities) if experiment is None else without_manifests_values(experiment),
         "start": when.at(0.0),
         "status": _status(run, before),
         "deviated": after is not None and not after["steady_state_met"],

@@ -28,7 +28,7 @@ def body_text(kind: str, packed: bytes, secrets: Secrets | None) -> str:
     if kind.startswith(_OPAQUE):
         return _size(len(packed))
     known = Secrets() if secrets is None else secrets
-    mask = known.in_message_about_secret if kind.startswith("secret.") else known.in_data
+    mask = known.in_message_about_secret if kind.startswith("secret.") else known.in_body
     try:
         return json.dumps(mask(_readable(decoded(kind, unpack(packed)), shows_quotes=secrets is not None)))
     except ValueError, TypeError, LookupError, RecursionError:

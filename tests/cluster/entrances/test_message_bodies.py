@@ -110,7 +110,8 @@ def test_no_message_of_a_cluster_shows_a_canary():
     assert any(kind.endswith(".many") for kind in carriers)
     assert '"key": "/registry/pods/default/app"' in carriers["raft.append"]
     assert '"data": {"name": "***"}, "stringData": {"type": "***"}' in carriers["raft.append"]
-    assert "postgres://app:***@db/" in carriers["pod.watch.item"]
+    assert "postgres://" not in carriers["pod.watch.item"]
+    assert '"value": "***"' in carriers["pod.watch.item"]
 
 
 @pytest.mark.slow

@@ -1,4 +1,6 @@
-"""Every command runs on marked passwords. No mark may be in what it prints, or in a file that others can read."""
+"""Every command runs on marked passwords. No mark may be in what it prints, or in a file that others can read.
+
+A report, a site and a diff that is not named as private have no literal value of a manifest either."""
 
 import asyncio
 import json
@@ -18,12 +20,14 @@ from cluster._entrances.ui.guards import TOKEN_HEADER
 from cluster._experiments.history.secret_search import MASK
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.secrets import commands
-from tests.proc.secrets.marks import FILES, MARK, marks_in
+from tests.proc.secrets.marks import FILES, LITERAL, MARK, marks_in
 from tests.proc.test_ui import serving
 from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc
-WARNING = re.compile(r"the values of Secrets, passwords or tokens|These\s+files\s+contain\s+secret")
+WARNING = re.compile(r"the values of Secrets, passwords or tokens|These\s+files\s+contain\s+secret|holds your key")
+SHARED = (".html", ".xml", ".csv", ".svg", ".md", ".sarif")
+"""The endings of reports."""
 
 
 class Story:
@@ -57,12 +61,24 @@ class Story:
             yield f"it prints {sorted(found)}"
         before, self._seen = self._seen, self._files()
         for path, _ in sorted(self._seen - before):
-            if not (found := marks_in(path.read_bytes())):
-                continue
-            if stat.S_IMODE(path.stat().st_mode) != 0o600 or path.suffix in (".html", ".xml", ".csv", ".svg"):
-                yield f"{path.relative_to(self.shell.folder)} has {sorted(found)}"
-            elif not WARNING.search(done.text):
-                yield f"there is no warning of {path.relative_to(self.shell.folder)}"
+            if problem := _problem_of_file(path, done.text):
+                yield f"{path.relative_to(self.shell.folder)} {problem}"
+
+
+def _problem_of_file(path, said):
+    found = marks_in(path.read_bytes(), MARK, LITERAL)
+    is_private = stat.S_IMODE(path.stat().st_mode) == 0o600
+    is_shared = path.suffix in SHARED or "site" in path.parts[-3:] or (path.suffix == ".json" and not is_private)
+    if found and is_shared:
+        return f"is meant to be shared, and has {sorted(found)}"
+    if not (found := found if path.suffix == ".diff" else marks_in(path.read_bytes())):
+        return ""
+    if not is_private:
+        return f"is not private, and has {sorted(found)}"
+    for answer in (path.with_name("survive.json"), path.with_name("cap.json")):
+        if answer.exists() and path.name not in json.loads(answer.read_text())["filesWithSecrets"]:
+            return f"has {sorted(found)}, and is not named in {answer.name}"
+    return "" if WARNING.search(said) else "is written without a warning"
 
 
 @pytest.fixture
@@ -82,14 +98,14 @@ def readable_files_with_secrets(home):
 def play_on_cluster(story, options, lines, then=lambda: None):
     with free_subnet() as subnet:
         try:
-            story.play(commands.Line(0, ["up", "--subnet", str(subnet), *commands.UP, *options], False))
+            story.play(commands.UP[0].with_options("--subnet", str(subnet), *options))
             if "sim" in options:
                 story.shell.run("time", "stop")
             story.play(*lines)
             then()
             story.problems += readable_files_with_secrets(story.shell.home)
         finally:
-            story.play(commands.Line(0, ["down", "--wipe"], False))
+            story.play(*commands.DOWN)
     assert not story.problems, "\n".join(story.problems)
 
 
@@ -104,11 +120,10 @@ def command_names(group, path=()):
 
 
 @pytest.mark.fast
-def test_every_command_is_used_on_secrets_or_meets_none():
-    lines = (*commands.RUNS, *commands.SIMULATED, *commands.SIMULATED_FAULTS, *commands.REAL, *commands.LONG_RUNS)
-    used = {read_line(cli, line.words).name for line in lines} | commands.STARTED_BY_THE_TESTS
-    excused = {name for names in commands.WITHOUT_VALUES.values() for name in names}
-    assert used ^ excused == set(command_names(cli)), "give each command a line in commands.py"
+def test_every_command_is_used_on_secrets():
+    lines = (line for value in vars(commands).values() if isinstance(value, commands.Lines) for line in value)
+    used = {read_line(cli, line.words).name for line in lines}
+    assert used == set(command_names(cli)), "give each command a line in commands.py"
     assert SHOWING_VALUES <= used
 
 
@@ -166,4 +181,37 @@ def test_a_cluster_of_processes(story):
 @pytest.mark.soak
 def test_long_runs(story):
     story.play(*commands.LONG_RUNS)
+    assert not story.problems, "\n".join(story.problems)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(600)
+def test_a_site(story):
+    if not shutil.which("npm"):
+        pytest.skip("needs npm")
+    story.play(*commands.SITE)
+    assert not story.problems, "\n".join(story.problems)
+    assert marks_in((story.shell.folder / "site/python/start.bin").read_bytes(), "stand-in-00")
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("name", ["LABS", "WITHOUT_FILES"])
+def test_the_commands_that_need_no_cluster(story, name):
+    story.play(*getattr(commands, name))
+    assert not story.problems, "\n".join(story.problems)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("name", ["GYM", "LAB_CLUSTER", "FEDERATION"])
+def test_the_commands_that_start_clusters_of_their_own(story, name):
+    *lines, last = getattr(commands, name)
+    with free_subnet() as subnet:
+        try:
+            story.play(
+                *(line.with_options("--subnet", str(subnet)) if line.words[1] == "up" else line for line in lines)
+            )
+        finally:
+            story.play(last)
     assert not story.problems, "\n".join(story.problems)

@@ -13,6 +13,7 @@ from cluster._library.simulation import rehearsal
 from tests.cluster.entrances.browser.presenter import give_lessons, play_of, stops_of
 from tests.cluster.entrances.browser.tab import opened
 from tests.cluster.library.simulation.test_rehearsal import write_finding
+from tests.proc.secrets.marks import FILES, LITERAL, MARK, marks_in
 
 pytestmark = pytest.mark.slow
 RAFT = Path(__file__).parents[3] / "algorithms" / "raft"
@@ -241,6 +242,65 @@ def test_what_cannot_be_packed_is_refused(own, helper, words):
     (own.parent / "code/raft/data.txt").touch()
     with pytest.raises(UsageError, match=words):
         lesson_packing.pack_all([str(own)])
+
+
+LOGIN = """
+import asyncio
+
+async def run(host, password, expected):
+    host.show(admitted=password == expected)
+    await asyncio.Event().wait()
+
+def admitted(states):
+    assert all(state.get("admitted", True) for state in states.values())
+"""
+
+
+def login_lesson(folder, source=LOGIN, password="Zq7mark-one", expected="Zq7mark-one"):
+    (folder / "login.py").write_text(source)
+    hosts = {"node": {"run": "login.py:run", "args": {"password": password, "expected": expected}}}
+    checks = [{"invariant": {"run": "login.py:admitted"}}]
+    scenario = {"capstan": 1, "cluster": {"only": "hosts", "add": hosts}, "duration": "1s", "checks": checks}
+    (folder / "login.yaml").write_text(json.dumps(scenario))
+    return rehearsal.load(folder / "login.yaml")
+
+
+def test_equal_passwords_get_equal_stand_ins(tmp_path):
+    packed = lesson_packing.pack(login_lesson(tmp_path), "login", "own")
+    assert not marks_in(packed.to_json())
+    assert dict(packed.lesson.scenario().shape.add["node"].args) == dict.fromkeys(
+        ("password", "expected"), "stand-in-001"
+    )
+
+
+def test_the_values_of_a_lessons_manifests_get_stand_ins(tmp_path):
+    shutil.copytree(FILES, tmp_path, dirs_exist_ok=True)
+    packed = lesson_packing.pack(rehearsal.load(tmp_path / "plain.yaml"), "plain", "own")
+    assert not marks_in(packed.to_json(), MARK, LITERAL)
+    assert packed.lesson.sentences[-1][1]["outcome"] == "holds"
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "KNOWN = ['Zq7mark-one']",
+        "PASSWORD = 'Zq7mark-other'",
+        "def connect(token='Zq7mark-other'): pass",
+        "SETTINGS = {'api_key': 'Zq7mark-other'}",
+        "# as in amqp://me:Zq7mark-other@broker",
+    ],
+)
+def test_a_python_file_with_a_password_is_refused(tmp_path, line):
+    with pytest.raises(UsageError) as refusal:
+        lesson_packing.pack(login_lesson(tmp_path, f"{line}\n{LOGIN}"), "login", "own")
+    assert refusal.value.place == f"{tmp_path / 'login.py'}:1"
+    lesson_packing.pack(login_lesson(tmp_path, line.replace("Zq7mark", "stand-in") + f"\n{LOGIN}"), "login", "own")
+
+
+def test_a_lesson_that_needs_the_real_password_is_refused(tmp_path):
+    scenario = login_lesson(tmp_path, LOGIN.replace("== expected", "== expected[::-1]"), expected="eno-kram7qZ")
+    with pytest.raises(UsageError, match=r"cluster\.add\.node\.args\.password"):
+        lesson_packing.pack(scenario, "login", "own")
 
 
 def test_the_lecturers_lessons_come_first_and_each_has_a_name_of_its_own(own):

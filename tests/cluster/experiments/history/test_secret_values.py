@@ -32,6 +32,8 @@ PLACES = {
     "variable": {"env": [{"name": "DB_PASSWORD", "value": "Qz7x"}]},
     "applied variable": {LAST_APPLIED: json.dumps({"env": [{"name": "DB_PASSWORD", "value": "Qz7x"}]})},
     "address": {"env": [{"name": "DB", "value": "postgres://shop:Qz7x@db/shop"}]},
+    "key in an address": {"dsn": "https://Qz7x@sentry.invalid/1"},
+    "address of Go's driver": {"dsn": "app:Qz7x@tcp(db:3306)/shop"},
     "query": {"path": "/orders?page=2&apikey=Qz7x"},
     "header": {"headers": {"Authorization": "Bearer Qz7x"}},
     "headers": {"addHeaders": {"Cookie": ["sid=Qz7x"]}},
@@ -64,17 +66,61 @@ CERTIFICATE = base64.b64encode(b"-----BEGIN CERTIFICATE-----").decode()
 @pytest.mark.parametrize(
     "text",
     [
-        *("kind: ConfigMap\ndata: {a: b}  # kept\n", "volumes: [{secret: {}}]", "", "a: ["),
+        *("kind: ConfigMap\ndata: {a: '3'}  # kept\n", "volumes: [{secret: {}}]", "", "a: ["),
         "checks: [{fencing-tokens: {workload: writers, cluster: europe}}]",
         "env: [{name: ALLOW_EMPTY_PASSWORD, value: '1'}, {name: AUTH, value: disabled}]",
         "openAPIV3Schema: {properties: {password: {description: Unlocks it}, stringData: {type: object}}}",
         "secretHeaders: {Authorization: 'Bearer ${TOKEN}'}",
         f"caBundle: {CERTIFICATE}",
+        "{$schema: 'https://json-schema.org/draft/2020-12/schema', properties: {password: {description: Unlocks it}}}",
+        "containers: [{command: [sh, -c, 'sleep 3600; exit 1'], env: [{name: CAPSTAN_MEMORY, value: 1500000}]}]",
     ],
 )
 def test_a_run_without_secrets_stays_as_it_is(text):
     run = Run(META, text)
     assert (Secrets.of_text(text).in_run(run) is run, mode_for(text)) == (True, 0o644)
+
+
+def _container(**fields):
+    return {"containers": [{"name": "a", **fields}]}
+
+
+LITERALS = {
+    "variable": _container(env=[{"name": "A", "value": "Qz7x"}]),
+    "argument": _container(args=["-pQz7x"]),
+    "script": _container(command=["sh", "-c", "login --as=Qz7x 'Qz7x'; sleep 5"]),
+    "hook": _container(lifecycle={"preStop": {"exec": {"command": ["Qz7x"]}}}),
+    "header": _container(livenessProbe={"httpGet": {"httpHeaders": [{"name": "A", "value": "Qz7x"}]}}),
+    "query": _container(livenessProbe={"httpGet": {"path": "/?a=Qz7x"}}),
+    "setting": {"kind": "ConfigMap", "data": {"a": "Qz7x"}},
+    "patched setting": {"patch": {"object": "configmap/a", "patch": {"data": {"a": "Qz7x"}}}},
+    "applied variable": {LAST_APPLIED: json.dumps(_container(env=[{"name": "A", "value": "Qz7x"}]))},
+}
+
+
+@pytest.mark.parametrize("place", LITERALS)
+def test_a_report_has_no_value_of_a_manifest_whatever_it_is_called(place):
+    text = yaml.safe_dump(LITERALS[place])
+    run = Secrets.of_text(text).in_run(Run(META, text))
+    assert ("Qz7x" in run.masked_scenario, "***" in run.masked_scenario, run.scenario) == (False, True, text)
+
+
+@pytest.mark.parametrize(
+    ("facts", "shown"),
+    [
+        ({"token": "Qz7x", "apiSecret": "Qz7x"}, {"token": "***", "apiSecret": "***"}),
+        ({"login": {"password": "Qz7x"}, "tokens": ["Qz7x"]}, {"login": {"password": "***"}, "tokens": ["***"]}),
+        ({"url": "amqp://me:Qz7x@broker"}, {"url": "amqp://me:***@broker"}),
+        ({"token": 33, "last_token": "34", "key": "Qz7x"}, None),
+        ({"token": "node-1"}, None),
+    ],
+)
+def test_a_token_among_the_facts_of_a_host_is_secret_unless_it_is_a_number_or_a_host(facts, shown):
+    secrets = Secrets()
+    secrets.add_names(["node-1"])
+    decided = secrets.in_record((0.0, 0, "node-0", 1, "decision", {"rule": "own:login", "facts": {"facts": facts}}))
+    state = secrets.in_record((0.0, 0, "node-0", 1, "state", {"set": facts}))
+    assert decided[5]["facts"]["facts"] == state[5]["set"] == (shown or facts)
 
 
 def test_free_text_is_searched_for_each_form_of_a_value():

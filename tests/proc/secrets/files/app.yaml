@@ -20,6 +20,8 @@ spec:
         - {name: DB_PASSWORD, value: Zq7mark-variable}
         - {name: PLAIN, value: Zq7mark-secret-in-manifest}
         - {name: DATABASE, value: "postgres://app:Zq7mark-address@db/shop"}
+        - {name: DB_LOGIN, value: Zq7literal-variable}
+        readinessProbe: {exec: {command: [echo, -pZq7literal-probe]}}
 ---
 apiVersion: v1
 kind: Service

@@ -25,6 +25,13 @@ warmUp:
 timeline:
 - apply: {object: {apiVersion: v1, kind: Secret, metadata: {name: later}, stringData: {login: Zq7mark-apply}}}
 - patch: {object: secret/later, patch: {stringData: {other: Zq7mark-patch}}}
+- apply:
+    object:
+      apiVersion: v1
+      kind: Pod
+      metadata: {name: later}
+      spec: {containers: [{name: a, image: nginx, env: [{name: LOGIN, value: Zq7literal-apply}]}]}
+- apply: {object: {apiVersion: v1, kind: ConfigMap, metadata: {name: later}, data: {login: Zq7literal-setting}}}
 - say: now with password=Zq7mark-say
 - {name: password=Zq7mark-name, pause: scheduler-0, for: 500ms}
 duration: 2s
