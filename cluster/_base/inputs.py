@@ -69,7 +69,9 @@ class Inputs:
 
     def program(self, path: str | Path) -> Files:
         """Returns nothing unless it is kept."""
-        return self.programs.get(place_of(path), {}) if self.programs else {}
+        if not self.programs:
+            return {}
+        return self.programs.get(str(path)) or self.programs.get(place_of(path), {})  # the first needs no system call
 
     def program_files(self) -> Files:
         return {name: data for files in self.programs.values() for name, data in files.items()}
