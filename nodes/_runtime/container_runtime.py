@@ -49,6 +49,8 @@ from nodes._runtime.stages import short_name
 KEEPER = "nodes._runtime.programs.shim:_keep"
 PAUSE = "nodes._runtime.programs.shim:_pause"
 MACHINE = MACHINE_NAME
+TOOLS = "/.tools"
+"""Where a built-in image has the commands of `tools.py`."""
 UNNAMED_USER = 65534
 """The user of a built-in image under runAsNonRoot, since the user of the real image is not known."""
 HOSTNAME_BYTES = 64
@@ -153,6 +155,8 @@ class ContainerRuntime(ForkedRuntime):
         try:
             await asyncio.to_thread(_make_layer, folder, None if real else built)
             own, sources = self._own_files(spec, sandbox.hostname), list(self._files.sources(spec))
+            if not real and self._tools.is_dir():
+                own.append(Bind(str(self._tools), TOOLS, read_only=True))
             binds = (*own, *_binds(spec, sources), *image_binds(spec, self._built))
             sandbox = replace(sandbox, binds=binds, own_volumes=own_volumes(built, binds))
             return sandbox, self._files.on_disks(spec, sources)
@@ -171,11 +175,11 @@ class ContainerRuntime(ForkedRuntime):
             given = {name: value for name, value in spec.env.items() if name not in RESOLVER.values()}
             return ImageProgram(argv), {"PATH": PATH, **hostname, **config.env, **given, **marks}
         # With HOME at the root, a volume at /data is still `data` and $HOME/data, as under the runtime `process`.
-        own = {**self._own_variables(spec), **hostname, "HOME": "/"}
+        own = {**self._own_variables(spec), **hostname, "HOME": "/", "PATH": f"{TOOLS}:{PATH}"}
         ours = {**marks, "CAPSTAN_POD_IP": spec.ip, CONTAINED: "1"}
         if built is None:
             return program(spec.image, spec.command, spec.args), {**own, **spec.env, **ours}
-        own["PATH"] = f"/usr/local/bin:{self._path}"
+        own["PATH"] = f"/usr/local/bin:{TOOLS}:{PATH}"
         return built_program(built, spec.command, spec.args, None), {**own, **built.config.env, **spec.env, **ours}
 
     def _own_files(self, spec: ContainerSpec, hostname: str) -> list[Bind]:

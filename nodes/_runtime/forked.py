@@ -225,7 +225,7 @@ class ForkedRuntime(ABC):
 
     @cached_property
     def _machine_files(self) -> MachineFiles:
-        return machine_files(self._tools, self._files.root.parents[1], self._source.registry)
+        return machine_files(self._files.root.parents[1], self._source.registry)
 
     def _pod_in_world(self, spec: ContainerSpec) -> str:
         return in_world(cluster_of(self._machine), f"{spec.namespace}/{spec.pod_name}")

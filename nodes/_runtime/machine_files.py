@@ -25,7 +25,7 @@ class MachineFiles(NamedTuple):
     hidden: tuple[str, ...]
 
 
-def machine_files(tools: Path, cluster: Path, registry: str) -> MachineFiles:
+def machine_files(cluster: Path, registry: str) -> MachineFiles:
     """`cluster` is the cluster's folder. It does not tell where the project is, since `--out` puts that of a run
     anywhere, but the folder of the images does."""
     projects = (each.parent for path in (cluster, Path(registry)) for each in path.parents if each.name == STATE)
@@ -33,7 +33,7 @@ def machine_files(tools: Path, cluster: Path, registry: str) -> MachineFiles:
     # An account without a home folder has one such as /usr/sbin.
     programs = [os.path.realpath(each) for each in (*PATH.split(":"), "/usr/lib", "/etc")]
     hidden = [each for each in users if is_within(each, SYSTEM) and not any(is_within(p, [each]) for p in programs)]
-    shown = {path for each in (tools, *PACKAGES, *_python()) if os.path.exists(each) for path in with_links(each)}
+    shown = {path for each in (*PACKAGES, *_python()) if os.path.exists(each) for path in with_links(each)}
     return MachineFiles(tuple(sorted(shown)), (*hidden, *(_only_for_root("/etc") if os.geteuid() == 0 else ())))
 
 

@@ -76,7 +76,13 @@ class ProcessRuntime(ForkedRuntime):
         folder = self._files.of(spec.key) if spec.stdin or spec.tty else self._files.home(spec.key)  # for the shim
         writable = [path for mount, path in sources if not is_read_only(spec, mount)]
         return Confinement(
-            (*shown, *map(os.path.realpath, (*SYSTEM, "/etc/resolv.conf", *(str(path) for _, path in sources)))),
+            (
+                *shown,
+                *map(
+                    os.path.realpath,
+                    (*SYSTEM, "/etc/resolv.conf", str(self._tools), *(str(path) for _, path in sources)),
+                ),
+            ),
             hidden,
             (*map(os.path.realpath, (folder, *writable)), *(TERMINALS if spec.tty else ())),
         )

@@ -16,27 +16,27 @@ TOOLS = {"redis-cli": "redis_cli", "nslookup": "nslookup"}
 _CLIENTS = {"mysql": "mysql", "mysqladmin": "mysql", "mariadb": "mariadb", "psql": "postgres", "pg_isready": "postgres"}
 """Commands of the real images, with their image. Where the machine lacks one, a script says how to get it."""
 PACKAGES = tuple(Path(__file__).absolute().parents[2] / name for name in ("cluster", "nodes", "store"))
+_LINKS = ".packages"
+"""Has links to the packages, since a pod cannot list the folder in which they are."""
 
 
 def install_tools(folder: Path) -> None:
-    root = str(folder / ".packages")  # a pod cannot list the folder in which they really are
     commands = {"python": [sys.executable], "python3": [sys.executable], "ash": ["/bin/sh"]}
     for name, image in _CLIENTS.items():
         error = f"{name}: " + lacks(image, "this command unless the machine has it")
         commands[name] = ["/bin/sh", "-c", 'echo "$0" >&2; exit 127', error]
     for name, module in TOOLS.items():
-        code = (
-            f"import sys; sys.path.insert(0, {root!a}); from {PROGRAMS}.{module} import main; sys.exit(main(sys.argv))"
-        )
-        commands[name] = [sys.executable, "-I", "-c", code]
-    make_subfolder(Path(root))
+        code = f"import sys; sys.path.insert(0, sys.argv.pop(1)); from {PROGRAMS}.{module} import main; "
+        commands[name] = [sys.executable, "-I", "-c", f"{code}sys.exit(main(sys.argv))"]
+    make_subfolder(folder / _LINKS)
     for package in PACKAGES:
-        replace_link(Path(root, package.name), package)
+        replace_link(folder / _LINKS / package.name, package)
     fresh = folder / ".new"
     for name, words in commands.items():
         if name != "nslookup" and shutil.which(name, path=PATH):  # the machine's nslookup misses the pod's search path
             (folder / name).unlink(missing_ok=True)
             continue
-        fresh.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$@"\n', "utf-8", "surrogateescape")
+        links = f' "${{0%/*}}/{_LINKS}"' if name in TOOLS else ""
+        fresh.write_text(f'#!/bin/sh\nexec {shlex.join(words)}{links} "$@"\n', "utf-8", "surrogateescape")
         fresh.chmod(0o755)
         fresh.replace(folder / name)

@@ -1,5 +1,6 @@
 """Under each runtime that can be a default, a pod reaches none of the user's files, and no other account reaches it."""
 
+import errno
 import json
 import shlex
 import socket
@@ -141,7 +142,20 @@ def test_a_pod_has_what_it_was_given(shell):
     assert shell.run("logs", "given").split() == list("abcdef")
 
 
-def test_a_client_that_sends_and_closes_at_once_is_heard(shell):
+def test_an_abstract_socket_belongs_to_its_pod(shell):
+    program = """from socket import *
+for again in "ab":
+    with socket(AF_UNIX) as server, socket(AF_UNIX) as client:
+        print(client.connect_ex("\\0a"))
+        server.bind("\\0a"), server.listen(), client.connect("\\0a"), client.send(b"own")
+        print(server.accept()[0].recv(9).decode())
+"""
+    with socket.create_server("\0a", family=socket.AF_UNIX):
+        printed = shell.run("exec", "marked", "--", "python3", "-c", program)
+    assert printed.split() == [str(errno.ECONNREFUSED), "own"] * 2
+
+
+def test_the_data_of_a_client_that_closes_at_once_arrives(shell):
     send = "from socket import *; s = socket(type={}); s.connect(('marked', 17000)); s.send(b'last-{}'); s.close()"
     for kind in ("SOCK_STREAM", "SOCK_DGRAM"):
         shell.run("exec", "marked", "--", "python3", "-c", send.format(kind, kind))

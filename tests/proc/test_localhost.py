@@ -5,6 +5,7 @@ No data path runs here, since none of this may need one."""
 
 import errno
 import json
+import random
 import selectors
 import socket
 import subprocess
@@ -20,6 +21,7 @@ from cluster._world.proc.netns.client import PodNetwork, open_connection
 from cluster._world.proc.netns.entering import enter_pod
 from cluster._world.proc.network import link, seccomp
 from cluster._world.proc.network.interceptor import Interceptor, Origin, _Caller
+from cluster._world.proc.network.ports import is_taken
 from tests.lanes import ROOT
 from tests.proc.harness import until
 from tests.subnets import SUBNET, free_ports
@@ -286,6 +288,56 @@ def test_a_container_answers_a_datagram_from_the_machine(intercepted, port):
     with socket.socket(type=socket.SOCK_DGRAM) as sock:
         sock.sendto(b"?", (intercepted.ip(1), port))
         assert sock.recv(99) == b"pod 127.0.0.1"
+
+
+@pytest.mark.parametrize("kind", ["SOCK_STREAM", "SOCK_DGRAM"])
+def test_the_machine_reaches_a_shared_port_until_its_last_socket_is_closed(intercepted, port, kind):
+    pod, to = intercepted.container(1), (intercepted.ip(1), port)
+    pod(f"servers = [bound('0.0.0.0', {port}, {kind}, shared=True) for _ in range(3)]\n0")
+    pod("[each.listen() for each in servers if each.type == SOCK_STREAM]")
+    take = "s = __import__('select').select(servers, [], [])[0][0]\n"
+    take += "(s.accept()[0] if s.type == SOCK_STREAM else s).recv(9).decode()"
+    for closed in (0, 1, 0):
+        for _ in range(8):
+            with socket.socket(type=getattr(socket, kind)) as sock:
+                sock.connect(to)
+                sock.send(b"?")
+                assert pod(take) == "?"
+        pod(f"servers.pop({closed}).close()")
+        pod("bound('127.0.0.1', 0)")  # the interceptor has then seen the closing
+    assert not is_taken(getattr(socket, kind), to)
+
+
+def test_the_machine_gets_all_bytes_of_a_pod_and_then_its_end_or_its_reset(intercepted, port):
+    pod, data = intercepted.container(1), random.Random(0).randbytes(8 << 20)
+    pod(f"server = bound('0.0.0.0', {port})\nserver.listen()")
+    with socket.create_connection((intercepted.ip(1), port)) as sock:
+        echo = "lambda: (c.sendall(c.makefile('rb').read()), c.close())"
+        pod(f"c = server.accept()[0]\nthreading.Thread(target={echo}).start()")
+        sock.sendall(data)
+        sock.shutdown(socket.SHUT_WR)
+        with sock.makefile("rb") as answer:
+            assert answer.read() == data
+    with socket.create_connection((intercepted.ip(1), port)) as sock:
+        sock.send(b"unread")
+        pod("c = server.accept()[0]\nc.recv(1)\nc.close()")
+        with pytest.raises(ConnectionResetError):
+            sock.recv(1)
+
+
+@pytest.mark.parametrize("own_port", [False, True])
+def test_a_udp_client_of_a_pod_takes_only_the_datagrams_of_the_server_that_it_has_asked(intercepted, own_port):
+    pod = intercepted.container(1, contained=False)
+    with socket.socket(type=socket.SOCK_DGRAM) as server, socket.socket(type=socket.SOCK_DGRAM) as other:
+        (port,) = free_ports(1)
+        server.bind(("127.0.0.1", port))
+        made = "bound('0.0.0.0', 17000, SOCK_DGRAM)" if own_port else "socket(type=SOCK_DGRAM)"
+        pod(f"s = {made}\ns.sendto(b'?', ('127.0.0.1', {port}))")
+        client = server.recvfrom(9)[1]
+        if not own_port:
+            other.sendto(b"other", client)
+        server.sendto(b"server", client)
+        assert pod("data, sender = s.recvfrom(9)\ndata.decode(), sender[1]") == ["server", port]
 
 
 def test_nothing_leaves_a_pod_while_no_data_path_has_started(intercepted, port, monkeypatch):

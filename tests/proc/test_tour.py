@@ -12,7 +12,9 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.sandbox import support
 from tests.proc.harness import PATIENCE, until
+from tests.proc.test_real_applications import WITHOUT_NAMESPACES, Wrapped
 from tests.proc.trees import pids, survivors
 
 pytestmark = pytest.mark.proc
@@ -34,6 +36,13 @@ def test_all_expectations_hold_on_real_processes_and_a_second_tour_does_not_dist
     assert "19 components run, each in a process of its own" in printed
     assert (second.returncode, second.stderr.count("\n")) == (2, 1)
     assert "another tour is running here" in second.stderr
+
+
+@pytest.mark.parametrize("intercept", ["on", "off"])
+def test_all_expectations_hold_without_user_namespaces(tmp_path, monkeypatch, intercept):
+    (ending,) = re.findall(r"`(\d+ of \d+ expectations held)`", LAUNCH.with_name("README.md").read_text())
+    monkeypatch.setenv("CAPSTAN_INTERCEPT", intercept)
+    assert ending in Wrapped(tmp_path, () if support.unavailable() else WITHOUT_NAMESPACES).run("tour")
 
 
 @pytest.mark.soak(command="tour", number=signal.SIGTERM)

@@ -42,7 +42,7 @@ def choose_world(application: Application, wanted: str, directory: Path) -> tupl
         return "proc", []
     if why := _obstacle():
         return "sim", [f"Real containers do not run here, because {why}."]
-    # Who has loaded the images trusts the application. Its commands would also run in a built-in one.
+    # Loading the images shows trust in the application. Its commands would also run in a built-in image.
     if missing := _unloaded((template for _, template in application.templates()), directory):
         how = ", or give --world proc to run the commands of the manifests in built-in images"
         how = how if all(map(_is_built_in, missing)) else ""

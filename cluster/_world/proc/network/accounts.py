@@ -26,7 +26,7 @@ class Accounts:
             self._kernel.close()
 
     def is_ours(self, server: socket.socket, client: SocketAddress, *, if_gone: bool = False) -> bool:
-        """Returns whether a client of `server` belongs to this account, or to root, who could take anything anyway.
+        """Returns whether a client of `server` belongs to this account, or to root, which can read all anyway.
 
         `if_gone` is the answer for a client that has closed its socket, if the kernel has forgotten whose it was."""
         if not IS_LINUX:  # no pod has a socket there

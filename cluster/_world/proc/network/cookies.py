@@ -1,7 +1,7 @@
 """The cookie: a cluster's secret in the header of a packet, by which the kernel tells our packets from a stranger's.
 
-On the machine's loopback every account can send to every port, and a socket's filter cannot see who has. But only root
-can read others' packets. In IPv4 the cookie is a Router Alert option: no other option with free bytes needs no
+On the machine's loopback every account can send to every port, and a socket's filter cannot see the account. But only
+root can read others' packets. In IPv4 the cookie is a Router Alert option: no other option with free bytes needs no
 privilege and is not echoed by the server. IPv6 has none of that kind, so the flow label, the traffic class and the hop
 limit hold it there. A packet with a cookie never leaves the machine.
 """

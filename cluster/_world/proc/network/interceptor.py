@@ -381,6 +381,11 @@ class Interceptor:
             ip = origin.nameserver
         elif local:
             return self._beyond_pod(sock, ip, port, caller, connects)
+        return (yield from self._routed(sock, (ip, port), origin, connects))
+
+    def _routed(self, sock: socket.socket, to: SocketAddress, origin: Origin, connects: bool) -> _Asking[_Target]:
+        """Returns where the data path sends a call."""
+        ip, port = to
         leaves = not ip.startswith("127.") or ip.startswith(_OF_THE_MACHINE)
         request = _open_request(origin, _PROTOCOLS[sock.proto], ip, port)
         if not leaves:
@@ -397,7 +402,7 @@ class Interceptor:
             return _Target((f"127.0.{ip.removeprefix(PRIVATE)}", port), leaves=True)
         if leaves or answer.get("leaves"):
             return _Target((ip, port if leaves else answer["port"]), leaves=True)
-        is_own = ip == origin.ip and localhost is not None
+        is_own = ip == origin.ip and bool(origin.pod)
         return _Target((ip, answer["port"]), cookie=self._cookie if is_own else answer.get("cookie", b""))
 
     def _beyond_pod(self, sock: socket.socket, ip: str, port: int, caller: _Caller, connects: bool) -> _Target:

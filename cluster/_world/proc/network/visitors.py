@@ -111,8 +111,10 @@ class Visitors:
                 self._watch(end.other)
 
     def _watch(self, end: _End) -> None:
-        reads = not end.has_ended and not end.other.unsent
-        self._set_events(end, selectors.EVENT_READ * reads | selectors.EVENT_WRITE * bool(end.unsent))
+        events = selectors.EVENT_WRITE if end.unsent else 0
+        if not end.has_ended and not end.other.unsent:
+            events |= selectors.EVENT_READ
+        self._set_events(end, events)
 
     def _set_events(self, end: _End, events: int) -> None:
         if events != end.events and end.events:
