@@ -40,6 +40,14 @@ def test_a_killed_grading(tmp_path):
     kill_when_busy(tmp_path, "lab", "grade", "ada", "--key", "key", "--jobs", "1")
 
 
+def test_a_killed_sweep_on_real_processes(tmp_path):
+    (tmp_path / "s.yaml").write_text(
+        "capstan: 1\ncluster: {masters: 1, workers: 0}\nduration: 60s\nchecks: [steady-state]\n"
+    )
+    (tmp_path / "sweep.yaml").write_text("sweep: 1\nscenario: s.yaml\nseeds: 2\n")
+    kill_when_busy(tmp_path, "sweep", "sweep.yaml", "--world", "proc", "--jobs", "1")
+
+
 def test_a_folder_is_removed_at_the_end_of_its_block():
     with scratch_folder() as folder:
         (folder / "closed").mkdir(0)

@@ -147,15 +147,14 @@ def _of_folder(path: Path) -> tuple[Run, list[str]]:
 
 def _checks_of(run: Run, path: Path) -> Sequence[CheckRequest]:
     """The checks of its scenario."""
-    from cluster._experiments.execution.run_directory import SCENARIO, scenario_path
-    from cluster._experiments.scenario.files import parse
+    from cluster._experiments.execution.recorded_files import scenario_in
+    from cluster._experiments.execution.run_directory import SCENARIO
 
     if not run.scenario:
         raise UsageError(
             "the scenario is missing, and with it the checks", place=str(path / SCENARIO), remedy="--check NAME"
         )
-    named = scenario_path(path)
-    return parse(run.scenario, named or str(path / SCENARIO), Path(named).parent if named else path).checks
+    return scenario_in(path, run.scenario).checks
 
 
 def _read(path: Path, place: str, format: str, salvage: bool, datatype: str) -> formats.LoadedHistory:

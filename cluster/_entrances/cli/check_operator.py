@@ -2,7 +2,6 @@
 
 import shlex
 import shutil
-import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
@@ -29,6 +28,7 @@ from cluster._library.experiments.run_folders import new_folder
 from cluster._library.objects.access import read_objects
 from cluster._library.private_files import kept_private
 from cluster._library.spec.option_names import renamed
+from cluster._world.proc.scratch import scratch_folder
 from cluster.testing.cluster import Cluster
 
 
@@ -121,8 +121,8 @@ def check_operator_command(
 @contextmanager
 def _directory() -> Iterator[Path]:
     """Yields a temporary folder for the cluster, which has the images of the current one."""
-    with tempfile.TemporaryDirectory(prefix="capstan-") as directory:
+    with scratch_folder() as directory:
         if (images := find_images()).is_dir():
             guard(Path(directory, STATE))
             Path(directory, STATE, IMAGES).symlink_to(images)
-        yield Path(directory)
+        yield directory

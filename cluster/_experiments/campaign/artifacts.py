@@ -17,7 +17,7 @@ from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.shrink import ShrinkResult
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution import run_directory
+from cluster._experiments.execution import recorded_files, run_directory
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history.run import Run
@@ -124,7 +124,9 @@ def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal
     file = place / MINIMAL
     write_scenario(failing.scenario.text, file)
     replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)
-    scenario = replace(files.parse(failing.scenario.text, str(file), place), own_images=before.own_images)
+    scenario = replace(
+        files.parse(failing.scenario.text, str(file), place, inputs=before.inputs), own_images=before.own_images
+    )
     if shrunk.raised:  # such a run would raise here too, so there is none to record
         return Minimal(before, scenario, shrunk, place, replay, None)
     run, verdict = _write(scenario, failing.seed, failing.schedule, replay, place / run_directory.OF_FINDING)
@@ -149,6 +151,7 @@ def _write(scenario: Scenario, seed: int, schedule: str, replay: str, path: Path
     verdict = evaluate(run, scenario.checks)
     if not (path / run_directory.SUMMARY).exists():
         run_directory.create(path, replace(run.meta, complete=False), scenario.text, scenario.place)
+    recorded_files.write_documents(path, scenario)
     run_directory.write(run, verdict, path)
     run_directory.write_reports(run, verdict, path)
     return run, verdict

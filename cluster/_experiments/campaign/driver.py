@@ -211,7 +211,9 @@ class HuntDriver(_Driver):
 
 def job_of(scenario: Scenario, options: CampaignOptions) -> Job:
     folder = str(files.find(options.file).absolute().parent)
-    return scenario_job.job(scenario.text, options.file, folder, options.schedule, own_images=scenario.own_images)
+    return scenario_job.job(
+        scenario.text, options.file, folder, options.schedule, own_images=scenario.own_images, inputs=scenario.inputs
+    )
 
 
 def folder_name(number: int, kind: str) -> str:

@@ -5,10 +5,8 @@ temporary copy, in which links lead to all else that lies beside it.
 """
 
 import os
-import shutil
-import tempfile
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from cluster._base.inputs import Files, Inputs, place_of
@@ -20,12 +18,15 @@ class KeptCommand:
 
     def __init__(self, command: Sequence[str], folder: str, inputs: Inputs) -> None:
         self.words, self.folder, self._root = list(command), folder, ""
+        self._copy = ExitStack()
         self.env: dict[str, str] = {}
         kept = [(index, file) for index, file in programs_in(command, folder) if inputs.program(file)]
         self._files = {name: data for _, file in kept for name, data in inputs.program(file).items()}
         if not self.is_outdated():
             return
-        self._root = os.path.realpath(tempfile.mkdtemp(prefix="capstan-"))
+        from cluster._world.proc.scratch import scratch_folder  # a simulated run does without it
+
+        self._root = os.path.realpath(self._copy.enter_context(scratch_folder()))
         home = os.path.realpath(folder)
         try:
             write_copies(self._files, self._root)
@@ -57,8 +58,7 @@ class KeptCommand:
         return output.replace(os.fsencode(self._root), b"") if self._root else output
 
     def close(self) -> None:
-        if self._root:
-            shutil.rmtree(self._root, ignore_errors=True)
+        self._copy.close()
 
 
 def write_copies(files: Files, root: str) -> None:

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import os
 import shutil
-import tempfile
 import textwrap
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -452,8 +451,10 @@ def _in_new_cluster(scenario: Scenario, seed: int, environment: RunEnvironment, 
     async def work() -> Run:
         if environment.name == "sim":  # in a thread without a loop
             return await asyncio.to_thread(simulate, scenario, seed, environment=environment)
-        with tempfile.TemporaryDirectory(prefix="capstan-") as elsewhere:
-            return await on_own_processes(place or Path(elsewhere), scenario, seed, environment, ignore_progress)
+        from cluster._world.proc.scratch import scratch_folder  # a simulated run does without it
+
+        with scratch_folder() as elsewhere:
+            return await on_own_processes(place or elsewhere, scenario, seed, environment, ignore_progress)
 
     with contextlib.closing(ThreadLoop()) as loop:
         return loop.run(work())

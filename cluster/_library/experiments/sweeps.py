@@ -210,8 +210,10 @@ class SweepDriver:
                 is_done=self._rows.has,
             )
         else:
-            with tempfile.TemporaryDirectory(prefix="capstan-") as elsewhere:
-                records = HuntFolder(self._folder or Path(elsewhere))  # it answers at once for a run that it has
+            from cluster._world.proc.scratch import scratch_folder  # a simulated run does without it
+
+            with scratch_folder() as elsewhere:
+                records = HuntFolder(self._folder or elsewhere)  # it answers at once for a run that it has
                 play_each(self._named(), options.seeds, records, options.jobs, options.dask, self._add)
         with self._writing_rows():
             self._rows.sync()

@@ -110,6 +110,8 @@ async def _on_containers(scenario: Scenario, order: Mapping[str, Any]) -> Run:
     environment = RunEnvironment("proc", started_at=runs.now())
     if order["cluster"]:
         return await runs.on_cluster(Path(order["cluster"]), scenario, scenario.seed, environment, ignore_progress)
-    with tempfile.TemporaryDirectory(prefix="capstan-") as place:
-        arguments = Path(place), scenario, scenario.seed, environment, ignore_progress
+    from cluster._world.proc.scratch import scratch_folder  # a simulated run does without it
+
+    with scratch_folder() as place:
+        arguments = place, scenario, scenario.seed, environment, ignore_progress
         return await runs.on_own_processes(*arguments, images=Path(order["images"]), is_one_of_many=True)

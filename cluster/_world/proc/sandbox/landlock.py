@@ -20,7 +20,7 @@ _EXECUTE, _WRITE_FILE, _READ_FILE, _READ_DIR, _TRUNCATE = 1, 2, 4, 8, 1 << 14
 _MAKE_DEVICE = 1 << 6 | 1 << 11
 _READ = _EXECUTE | _READ_FILE | _READ_DIR
 _OF_FILES = _EXECUTE | _WRITE_FILE | _READ_FILE | _TRUNCATE
-_LEAST_VERSION = 2
+_LEAST_ABI = 2
 """The first version forbids every move of a file into another folder."""
 
 
@@ -33,12 +33,12 @@ def _version() -> int:
 
 def unavailable() -> str:
     """Returns why no process can be confined here, or "" if one can."""
-    return "" if _version() >= _LEAST_VERSION else "the kernel has no Landlock, or that of a Linux before 5.19"
+    return "" if _version() >= _LEAST_ABI else "the kernel has no Landlock, or that of a Linux before 5.19"
 
 
 def confine(given: Confinement) -> None:
     """Confines this process and its descendants. If root runs it, it keeps only the capabilities of a container."""
-    handled = (_TRUNCATE << 1 if _version() > _LEAST_VERSION else _TRUNCATE) - 1
+    handled = (_TRUNCATE << 1 if _version() > _LEAST_ABI else _TRUNCATE) - 1
     devices = (*(f"/dev/{name}" for name in DEVICES), *(["/proc/self/fd/0"] if os.isatty(0) else []))
     with kernel.doing("confine the process"):
         rules = syscall(_CREATE_RULESET, struct.pack("Q", handled), 8, 0)
