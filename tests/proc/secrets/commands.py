@@ -198,7 +198,7 @@ LABS = _lines("""
 1 lab check once --seeds 1 --jobs 1 --junit once.xml
 1 lab grade once --key course.key --jobs 1 --csv marks.csv
 0 lab verify 1 --seeds 1 --no-mutants
-1 lab gradescope 1 --key course.key
+0 lab gradescope 1 --key course.key
 0 lab pack 1 --out .
 0 lab new mine --scenario lesson.yaml
 2 lab run -w echo --time-limit 1 --password Zq7mark-ssh --bin sh -- -c 'echo $1 >&2' --password Zq7mark-node
