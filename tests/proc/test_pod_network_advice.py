@@ -76,7 +76,7 @@ def test_run_names_the_private_network_and_holds_on_it(shell, tmp_path):
 
 @pytest.mark.timeout(600)
 def test_survive_names_the_private_network_and_answers_on_it(shell):
-    words = "survive", "web.yaml", "--faults", "kill", "--jobs", "1", "-o", "json"
+    words = "survive", "web.yaml", "--world", "proc", "--faults", "kill", "--jobs", "1", "-o", "json"
     failed = shell.attempt(*words, "--pod-network", "loopback")
     answer = json.loads(shell.attempt(*words, *advice(failed.text)).out)
     assert (answer["podNetwork"], [row["fault"] for row in answer["table"]]) == ("private", ["kill"])

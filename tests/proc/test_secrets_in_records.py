@@ -110,7 +110,8 @@ def test_passwords_and_tokens_outside_of_secrets_are_masked_also_in_a_folder_tha
     Path("cut.yaml").write_text(CREDENTIALS)
     command("run", "cut.yaml", "--world", "sim", "--out", "out", status=0, warnings=1)
     assert files_with_values(Path("out")) == {"scenario.yaml", "events.msgpack"}
-    assert "postgres://shop:***@db/shop" in json.dumps(json.loads(Path("out/chaostoolkit.json").read_text()))
+    journal = json.dumps(json.loads(Path("out/chaostoolkit.json").read_text()))
+    assert ("postgres://" in journal, '"value": "***"' in journal) == (False, True)
     data = json.loads(Path("out/run.json").read_text())
     del data["masksCredentials"]
     Path("out/run.json").write_text(json.dumps(data | {"maskedScenario": CREDENTIALS}))

@@ -36,7 +36,18 @@ def flaws(answer):
 )
 def test_a_flaw_of_a_program_is_named_and_its_twin_has_none(name, fault, helped, shell):
     done = shell.attempt(
-        "survive", str(SHIPPED / name), "--faults", fault, "--within", "3s", "--jobs", "1", "-o", "json"
+        "survive",
+        str(SHIPPED / name),
+        "--world",
+        "proc",
+        "--faults",
+        fault,
+        "--within",
+        "3s",
+        "--jobs",
+        "1",
+        "-o",
+        "json",
     )
     answer = json.loads(done.out)
     assert (answer["world"], flaws(answer)) == ("proc", {(name, name)}), done.text

@@ -70,7 +70,9 @@ def write(shell, replicas=2, env=(), **settings):
 
 
 def survive(shell, *options):
-    done = shell.attempt("survive", "app.yaml", "--jobs", "1", "--out", "answer", "-o", "json", *options)
+    done = shell.attempt(
+        "survive", "app.yaml", "--world", "proc", "--jobs", "1", "--out", "answer", "-o", "json", *options
+    )
     assert TOKEN not in done.text
     return done, json.loads(done.out or "{}")
 

@@ -34,7 +34,7 @@ from cluster._survive.trials.executor import Step
     default="",
     help="Break the application in this running cluster, instead of reading files.",
 )
-@click.option("--world", default="", help="sim or proc.  [default: proc if all images are at hand]")
+@click.option("--world", default="", help="sim or proc.  [default: proc if all images are loaded]")
 @click.option(
     "--pod-network", default="", help="loopback or private.  [default: private for real containers, if possible]"
 )

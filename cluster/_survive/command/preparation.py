@@ -22,7 +22,7 @@ from cluster._survive.command import arguments
 from cluster._survive.command.arguments import Arguments
 from cluster._survive.command.settings import NAME, Settings
 from cluster._survive.command.settings_files import find_settings, read_baseline, tried_by
-from cluster._survive.command.world import choose_pod_network, choose_world, imitated_images
+from cluster._survive.command.world import choose_pod_network, choose_world, imitated_images, refuse_unasked_commands
 from cluster._survive.report.baseline import Baseline
 from cluster._survive.report.unread import Lacked, judged
 from cluster._survive.sources import pod_counts
@@ -75,6 +75,8 @@ def prepare(given: Arguments, home: Path, output: OutputFilter) -> Prepared:
         sources = replace(sources, tried_before=partial(tried_by, earlier, sources.scope))
     output.learn_options(options, sources.settings)
     found = _in_cluster(given, sources, options, home) if given.on else _in_files(sources, options, home, earlier)
+    if options.world == "proc" and not (given.world or given.on or given.config):
+        refuse_unasked_commands(found.application, home)
     options = _for_its_world(found.options, sources.notes, given.dask)
     if options.world == "proc":
         options = replace(options, imitated=imitated_images(found.application, home))

@@ -43,11 +43,19 @@ def choose_world(application: Application, wanted: str, directory: Path) -> tupl
     if why := _obstacle():
         return "sim", [f"Real containers do not run here, because {why}."]
     # Loading the images shows trust in the application. Its commands would also run in a built-in image.
-    if missing := _unloaded((template for _, template in application.templates()), directory):
+    if missing := _unloaded(_all(application), directory):
         how = ", or give --world proc to run the commands of the manifests in built-in images"
         how = how if all(map(_is_built_in, missing)) else ""
         return "sim", [f"For real containers, get the images {listed(missing)} with {commands}{how}."]
     return "proc", []
+
+
+def refuse_unasked_commands(application: Application, directory: Path) -> None:
+    """Raises UsageError unless all images are loaded. A `survive.yaml` that has come with the manifests and names real
+    containers is no request of the user's."""
+    if missing := _unloaded(_all(application), directory):
+        text = f"it asks for real containers, which would run the commands of the manifests in {listed(missing)}"
+        raise UsageError(text, place="survive.yaml", remedy="give --world proc if you trust them, or --world sim")
 
 
 def imitated_images(application: Application, directory: Path) -> tuple[str, ...]:
@@ -73,6 +81,10 @@ def _obstacle() -> str:
     from cluster._world.proc.sandbox import support
 
     return (why := support.unavailable()) and f"namespaces are forbidden ({why})"
+
+
+def _all(application: Application) -> Iterator[Object]:
+    return (template for _, template in application.templates())
 
 
 def _tried(application: Application) -> Iterator[Object]:

@@ -1,5 +1,7 @@
 """What starts in its owner's cluster starts and answers in the run without faults."""
 
+import json
+
 import pytest
 
 from cluster._base.errors import UsageError
@@ -10,7 +12,10 @@ from cluster._survive.application.options import Options
 from cluster._survive.application.placement import HOSTNAME, REQUIRED
 from cluster._survive.causes.first_run import first_run
 from cluster._survive.command import world
+from cluster._survive.command.arguments import Arguments
+from cluster._survive.command.preparation import prepare
 from cluster._survive.sources.manifest_files import invalid
+from cluster._survive.sources.output_filter import OutputFilter
 from tests.cluster.survive.applications import SimulatedBench, application, deployment, manifests, obj, service
 
 OWN = {"image": "example.test/nginx:1", "readinessProbe": {"httpGet": {"port": 8080}}}
@@ -83,6 +88,23 @@ def test_no_command_of_a_manifest_runs_unless_its_image_is_loaded_or_the_user_as
     assert (worlds(""), worlds("proc")) == (["sim", "sim"], ["proc", "proc"])
     loaded.add(Reference.parse(image))
     assert worlds("") == ["proc", "proc"]
+
+
+def test_settings_that_came_with_the_manifests_do_not_ask_for_real_containers(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(world, "require_linux", lambda *_, **__: None)
+    (tmp_path / "app.yaml").write_text(json.dumps(deployment(container={"image": "busybox", "command": ["true"]})))
+    (tmp_path / "survive.yaml").write_text("survive: 1\nworld: proc\n")
+
+    def chosen(**given):
+        return prepare(
+            Arguments(("app.yaml",), pod_network="loopback", **given), tmp_path, OutputFilter()
+        ).options.world
+
+    with pytest.raises(UsageError) as refused:
+        chosen()
+    assert refused.value.place == "survive.yaml"
+    assert [chosen(world="proc"), chosen(config="survive.yaml"), chosen(world="sim")] == ["proc", "proc", "sim"]
 
 
 def test_a_stated_use_chooses_the_simulator(tmp_path):
