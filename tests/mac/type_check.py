@@ -16,6 +16,7 @@ ROOT = Path(__file__).resolve().parents[2]
 LINUX_ONLY = (
     *(f"cluster/_world/proc/{name}/" for name in ("netns", "sandbox", "tracing", "volumes")),
     *(f"cluster/_world/proc/network/{name}.py" for name in ("localhost", "resolver", "sockets")),
+    *(f"cluster/_world/proc/network/{name}.py" for name in ("accounts", "guards", "unix_sockets", "visitors")),
     "cluster/_world/proc/supervisor/cpu_limits.py",
     "cluster/_entrances/cli/command_server/",
     "cluster/_kubernetes/upstream/",

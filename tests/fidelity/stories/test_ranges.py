@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.fidelity.stories import ranges
+from tests.fidelity import ranges
 
 ROOT = Path(__file__).parents[3]
 EVIDENCE = (ROOT / "docs/reference/evidence.md").read_text()

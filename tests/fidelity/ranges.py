@@ -76,7 +76,7 @@ def table(counts: Mapping[str, Sequence[Count]]) -> str:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="python -m tests.fidelity.stories.ranges", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.fidelity.ranges", description=__doc__)
     parser.add_argument("--sets", nargs="+", choices=kept_sets(), default=kept_sets(), help="(default: all)")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="processes side by side (default: 1)")
     options = parser.parse_args()
