@@ -8,6 +8,7 @@ volume that is mounted at /etc/app is a symbolic link HOME/etc/app, and the abso
 import os
 import shutil
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -57,16 +58,18 @@ class ContainerFiles:
     def log(self, key: ContainerKey) -> Path:
         return self.of(key) / "log"
 
-    def prepare(self, spec: ContainerSpec) -> Path:
+    def prepare(self, spec: ContainerSpec, linked: list[tuple[Mount, Path]] | None = None) -> Path:
         """Makes the home and the mounts of a container that is about to start, and returns its working directory.
-        Raises RuntimeFailure CreateContainerError."""
+        `linked` gets each mount with its source. Raises RuntimeFailure CreateContainerError."""
         home = self.home(spec.key)
         try:
             make_subfolder(home)
             for mount, source in self.sources(spec):
                 self._link(spec.key, mount, source)
-            if not os.path.lexists(home / "tmp"):
-                make_subfolder(home / "tmp")
+                if linked is not None:
+                    linked.append((mount, source))
+            with suppress(FileExistsError):  # it may be a volume
+                (home / "tmp").mkdir()
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
             make_subfolder(work)
         except OSError as error:

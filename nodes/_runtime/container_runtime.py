@@ -150,8 +150,10 @@ class ContainerRuntime(ForkedRuntime):
             sandbox = replace(sandbox, layers=tuple(map(str, built.layers)))
         else:
             stands_for = CATALOGUE.get(short_name(built.config.base if built else spec.image))
-            shown, hidden = self._machine_files
-            sandbox = replace(sandbox, hidden=(*hidden, *(stands_for.owns if stands_for else ())), shown=shown)
+            shown, hidden, secrets = self._machine_files
+            sandbox = replace(
+                sandbox, hidden=(*hidden, *secrets, *(stands_for.owns if stands_for else ())), shown=shown
+            )
         try:
             await asyncio.to_thread(_make_layer, folder, None if real else built)
             own, sources = self._own_files(spec, sandbox.hostname), list(self._files.sources(spec))

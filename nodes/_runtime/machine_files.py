@@ -19,10 +19,12 @@ _MOST_LINKS = 40
 
 
 class MachineFiles(NamedTuple):
-    """`shown` has what is seen beside the system's folders, and the links that lead there. `hidden` lies in them."""
+    """`shown` has what is seen beside the system's folders, and the links that lead there. The folders
+    `hidden` lie in the system's, and so do root's `secrets`."""
 
     shown: tuple[str, ...]
     hidden: tuple[str, ...]
+    secrets: tuple[str, ...]
 
 
 def machine_files(cluster: Path, registry: str) -> MachineFiles:
@@ -34,7 +36,7 @@ def machine_files(cluster: Path, registry: str) -> MachineFiles:
     programs = [os.path.realpath(each) for each in (*PATH.split(":"), "/usr/lib", "/etc")]
     hidden = [each for each in users if is_within(each, SYSTEM) and not any(is_within(p, [each]) for p in programs)]
     shown = {path for each in (*PACKAGES, *_python()) if os.path.exists(each) for path in with_links(each)}
-    return MachineFiles(tuple(sorted(shown)), (*hidden, *(_only_for_root("/etc") if os.geteuid() == 0 else ())))
+    return MachineFiles(tuple(sorted(shown)), tuple(hidden), tuple(_only_for_root("/etc") if os.geteuid() == 0 else ()))
 
 
 def _python() -> Iterator[str | Path]:

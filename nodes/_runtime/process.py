@@ -12,6 +12,7 @@ import pty
 import resource
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 from cluster._containers.images.registry import StoredImage
@@ -44,7 +45,8 @@ class ProcessRuntime(ForkedRuntime):
         if name := next((volume.name for volume in spec.volumes if volume.image), ""):
             raise _needs_containers(f'the image volume "{name}"')
         chosen, spec = self._program(spec, built)
-        work = self._files.prepare(spec)
+        sources: list[tuple[Mount, Path]] = []
+        work = self._files.prepare(spec, sources)
         if built is not None:
             await asyncio.to_thread(unpack, built.files, home)
         argv, builtin, env = list(self._words(spec.key, chosen.argv)), chosen.builtin, self._environment(spec)
@@ -52,7 +54,6 @@ class ProcessRuntime(ForkedRuntime):
             argv, builtin = [str(self._files.of(spec.key)), *console_words(spec), *argv], SHIM
         id = id_of_running(spec.image, built, chosen)
         kept = Kept.of(spec, id, env, spec.working_dir if built else "", builtin=builtin)
-        sources = list(self._files.sources(spec))
         request = StartRequest(
             spec.key.id,
             self._machine,
@@ -71,19 +72,20 @@ class ProcessRuntime(ForkedRuntime):
         )
         return Plan(chosen, request, kept)
 
+    @cached_property
+    def _shown(self) -> tuple[str, ...]:
+        """Landlock follows links by itself."""
+        shown = (path for path in self._machine_files.shown if not os.path.islink(path))
+        return tuple(sorted({*shown, *map(os.path.realpath, filter(os.path.exists, SYSTEM))}))
+
     def _confinement(self, spec: ContainerSpec, sources: list[tuple[Mount, Path]]) -> Confinement:
-        shown, hidden = self._machine_files
         folder = self._files.of(spec.key) if spec.stdin or spec.tty else self._files.home(spec.key)  # for the shim
         writable = [path for mount, path in sources if not is_read_only(spec, mount)]
         return Confinement(
-            (
-                *shown,
-                *map(
-                    os.path.realpath,
-                    (*SYSTEM, "/etc/resolv.conf", str(self._tools), *(str(path) for _, path in sources)),
-                ),
-            ),
-            hidden,
+            self._shown,
+            self._machine_files.hidden,
+            self._machine_files.secrets,
+            ("/etc/resolv.conf", str(self._tools), *(str(path) for _, path in sources)),
             (*map(os.path.realpath, (folder, *writable)), *(TERMINALS if spec.tty else ())),
         )
 
@@ -103,15 +105,19 @@ class ProcessRuntime(ForkedRuntime):
         return chosen, replace(spec, env=env, working_dir=spec.working_dir or built.config.working_dir)
 
     def _environment(self, spec: ContainerSpec) -> dict[str, str]:
-        own = {**self._own_variables(spec), "TMPDIR": str(self._files.home(spec.key) / "tmp")}
+        own = self._own_variables(spec)
+        own["TMPDIR"] = f"{own['HOME']}/tmp"
         if "CAPSTAN_NAMESERVER" not in spec.env or not seccomp.unavailable():  # or the machine's server would be asked
             own |= {name: spec.env[ours] for name, ours in RESOLVER.items() if ours in spec.env}
         given = dict(zip(spec.env, self._words(spec.key, spec.env.values()), strict=True))
         return {**own, **given, "CAPSTAN_POD_IP": spec.ip, MARK: str(self._files.of(spec.key))}
 
     def _words(self, key: ContainerKey, words: Iterable[str]) -> tuple[str, ...]:
-        kept = (str(self._files.root), *(each for each in self._machine_files.shown if each != "/tmp"))
-        return tuple(with_own_tmp(word, self._files.home(key) / "tmp", kept) for word in words)
+        return tuple(self._with_own_tmp(key, word) if "/tmp" in word else word for word in words)
+
+    def _with_own_tmp(self, key: ContainerKey, word: str) -> str:
+        kept = (str(self._files.root), *(path for path in self._machine_files.shown if path != "/tmp"))
+        return with_own_tmp(word, self._files.home(key) / "tmp", kept)
 
     async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
         await super().update(key, limits)

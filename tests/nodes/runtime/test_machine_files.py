@@ -23,7 +23,7 @@ def test_the_users_folders_are_hidden_in_each_folder_of_the_system(system, monke
 @pytest.mark.parametrize("home", ["/", "/usr", "/usr/sbin", "/bin"])
 def test_a_home_folder_that_is_the_systems_hides_no_program(home, monkeypatch, tmp_path):
     monkeypatch.setenv("HOME", home)
-    assert [path for path in machine_files(tmp_path, "").hidden if not path.startswith("/etc/")] == []
+    assert machine_files(tmp_path, "").hidden == ()
 
 
 def test_neither_the_checkout_nor_the_prefix_of_python_is_shown_whole(tmp_path):

@@ -120,9 +120,7 @@ def install(more: Sequence[int] = (), *, sockets: bool = True) -> int:
     returned. `more` has the numbers of further system calls that wait; without `sockets` only those do. Raises OSError.
 
     A plain `sendmsg` waits too, so the descriptor has to be passed on with the flags `UNINTERCEPTED`."""
-    program = _filter(more, sockets)
-    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in program))
-    header = struct.pack("HP", len(program), ctypes.addressof(code))
+    header, _ = compiled(tuple(more), sockets)
     libc.prctl(_PR_SET_NO_NEW_PRIVS, *(ctypes.c_ulong(n) for n in (1, 0, 0, 0)))
     flags = _NEW_LISTENER | _SPEC_ALLOW
     try:
@@ -134,6 +132,14 @@ def install(more: Sequence[int] = (), *, sockets: bool = True) -> int:
     with suppress(OSError):  # since Linux 6.6 the caller and the interceptor can take turns on one core
         fcntl.ioctl(listener, _SET_FLAGS, _SYNC_WAKE_UP)
     return listener
+
+
+@cache
+def compiled(more: tuple[int, ...], sockets: bool) -> tuple[bytes, ctypes.Array[ctypes.c_char]]:
+    """Returns the filter of `install`, and the memory to which it points. A parent spares its children this work."""
+    program = _filter(more, sockets)
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in program))
+    return struct.pack("HP", len(program), ctypes.addressof(code)), code
 
 
 def _filter(more: Sequence[int], sockets: bool) -> list[tuple[int, int, int, int]]:

@@ -15,6 +15,7 @@ ARM = os.uname().machine == "aarch64"
 UNSHARE, _SETNS, _MOUNT, _UMOUNT, _PIVOT_ROOT, _CAPSET = (
     (97, 268, 40, 39, 41, 91) if ARM else (272, 308, 165, 166, 155, 126)
 )
+_CAPGET = _CAPSET - 1
 _OPEN_TREE, _MOVE_MOUNT, _FSOPEN, _FSCONFIG, _FSMOUNT, _MOUNT_SETATTR = 428, 429, 430, 431, 432, 442
 _CWD, _EMPTY_PATH, _RECURSIVE = -100, 0x1000, 0x8000
 _MS_REC, _MS_PRIVATE, _MNT_FORCE, _MNT_DETACH = 0x4000, 0x40000, 1, 2
@@ -126,6 +127,14 @@ def limit_capabilities(bound: int, *, keep: bool) -> None:
             break  # the kernel knows no more
     held = bound if keep else 0
     syscall(_CAPSET, struct.pack("Ii", 0x20080522, 0), struct.pack("6I", held, held, 0, 0, 0, 0))
+
+
+def keep_capabilities(kept: int) -> None:
+    """Gives up all but those in the bit mask. Without new privileges, no program of this process gets them back."""
+    header, sets = struct.pack("Ii", 0x20080522, 0), (ctypes.c_uint32 * 6)()
+    syscall(_CAPGET, header, ctypes.addressof(sets))
+    held = sets[1] & kept
+    syscall(_CAPSET, header, struct.pack("6I", held, held, 0, 0, 0, 0))
 
 
 def forbid_new_privileges() -> None:

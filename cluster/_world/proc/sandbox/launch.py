@@ -22,7 +22,7 @@ import sys
 import termios
 import traceback
 from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NoReturn
@@ -117,16 +117,20 @@ class Launch:
         fork fails."""
         parent = os.getpid()
         seccomp.unavailable()  # once here, and not in every child
+        seccomp.compiled(*_intercepted(program, place))
         sys.stdout.flush()
         sys.stderr.flush()
-        with self._theirs:
+        with self._theirs, ExitStack() as in_parent:
             try:
+                rules = landlock.make_rules(program.confinement, stdio[0]) if program.confinement else []
+                for fd in rules:
+                    in_parent.callback(os.close, fd)
                 self.child = os.fork()
             except OSError:
                 self._channel.close()
                 raise
             if self.child == 0:
-                _Child(program, self._theirs.detach()).run(parent, stdio, place, keeper, in_child)
+                _Child(program, self._theirs.detach(), rules).run(parent, stdio, place, keeper, in_child)
         self._selector.register(self._channel, selectors.EVENT_READ, lambda events: self.poll())
 
     def poll(self) -> None:
@@ -174,8 +178,9 @@ class Launch:
 class _Child:
     """The side of the new process. It never returns to the code of the process that it was forked from."""
 
-    def __init__(self, program: Program, channel: int) -> None:
+    def __init__(self, program: Program, channel: int, rules: Sequence[int]) -> None:
         self._program = program
+        self._rules = rules
         self._channel = channel
         self._env = dict(program.env)
 
@@ -195,13 +200,13 @@ class _Child:
             in_child()
             for number, fd in enumerate(stdio):
                 os.dup2(fd, number)
-            close_all_but([self._channel])  # a built-in program makes no exec that would close them
+            close_all_but([self._channel, *self._rules])  # a built-in program makes no exec that would close them
             function = _import(program.builtin) if program.builtin else None
             if program.before is not None:
                 program.before()
             capabilities = self._enter(place, keeper) if place is not None else ()
-            if program.confinement is not None:
-                landlock.confine(program.confinement)
+            if self._rules:
+                landlock.confine(self._rules)
             if program.terminal:
                 fcntl.ioctl(0, termios.TIOCSCTTY, 0)
             with kernel.doing(f"enter the working directory {program.cwd}"):
@@ -267,12 +272,10 @@ class _Child:
 
     def _intercept(self, capabilities: Collection[str], place: Place | None) -> None:
         listener, text, required = None, seccomp.unavailable(), place is not None
-        is_served = place is not None and any(bind.is_tracked for bind in place.sandbox.binds)
         if self._program.intercept and not text:
             try:
-                more = (*identity.CALLS * required, *(SYNC, SYNCFS) * is_served)
-                more += confined_calls.CALLS if self._program.confinement else ()
-                listener = seccomp.install(more, sockets=place is None or place.sandbox.network is None)
+                more, sockets = _intercepted(self._program, place)
+                listener = seccomp.install(more, sockets=sockets)
             except OSError as error:
                 text = seccomp.explain_refusal(error.errno or errno.EINVAL)
         if listener is None and required and self._program.intercept:
@@ -284,6 +287,14 @@ class _Child:
             os._exit(127)
         if listener is not None:
             os.close(listener)
+
+
+def _intercepted(program: Program, place: Place | None) -> tuple[tuple[int, ...], bool]:
+    """Returns the calls that wait for an answer beside those on sockets, and whether those do."""
+    if place is None:
+        return confined_calls.CALLS if program.confinement else (), True
+    is_served = any(bind.is_tracked for bind in place.sandbox.binds)
+    return (*identity.CALLS, *((SYNC, SYNCFS) if is_served else ())), place.sandbox.network is None
 
 
 def open_terminal(ptmx: str, folder: int | None = None) -> tuple[int, int]:

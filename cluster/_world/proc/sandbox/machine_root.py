@@ -12,7 +12,6 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.remove_tree import make_accessible
 from cluster._world.proc.sandbox import kernel
 from cluster._world.proc.sandbox.spec import SYSTEM, Sandbox, is_within
@@ -56,10 +55,11 @@ class _MachineRoot:
             *map(_resolved, sandbox.hidden),
         }
         self._writable = ["/"]
+        self._made = {"/"}
 
     def build(self, cwd: str) -> list[str]:
         parents = (os.path.dirname(path) for path in (*self._hidden, *(bind.target for bind in self._sandbox.binds)))
-        for folder in {*OWN, *map(os.path.realpath, (*EMPTY, *WRITABLE, cwd, *parents))}:
+        for folder in {*OWN, *EMPTY, *map(os.path.realpath, {*WRITABLE, cwd, *parents})}:
             self._make_own(folder)
         os.chmod(f"{self._root}/tmp", 0o1777)
         shown = [path for path in self._sandbox.shown if is_within(path, self._hidden) and os.path.exists(path)]
@@ -70,7 +70,7 @@ class _MachineRoot:
         for tree, path in (*self._split(""), *trees):
             self._attach(tree, path)
         for path in links:
-            make_subfolder(Path(self._root + path).parent)
+            self._make(os.path.dirname(path))
             with suppress(FileExistsError):
                 os.symlink(os.readlink(path), self._root + path)
         # A root has to be a mount. It becomes one last, since an overlay's two folders must lie in the same one.
@@ -79,13 +79,19 @@ class _MachineRoot:
 
     def _make_own(self, folder: str) -> None:
         """Makes a folder in the container's layer, and hides the machine's unless the two can be merged."""
-        path = ""
-        for name in folder.split("/")[1:] if folder != "/" else ():
-            path = f"{path}/{name}"
-            with suppress(FileExistsError):
-                os.mkdir(self._root + path)
+        for path in self._make(folder):
             if os.path.lexists(path) and not (os.path.isdir(path) and os.access(path, os.R_OK | os.X_OK)):
                 self._hidden.add(path)
+
+    def _make(self, folder: str) -> list[str]:
+        """Makes a folder and those above it in the container's layer. Returns the ones that it had not made before."""
+        if folder in self._made:
+            return []
+        above = self._make(os.path.dirname(folder))
+        with suppress(FileExistsError):
+            os.mkdir(self._root + folder)
+        self._made.add(folder)
+        return [*above, folder]
 
     def _split(self, folder: str) -> list[tuple[int, str]]:
         """Shows the entries of a machine's folder one by one. Returns the bind mounts that are still to be attached."""
@@ -117,7 +123,7 @@ class _MachineRoot:
                 if os.path.isdir(own := self._root + path):
                     os.setxattr(own, "user.overlay.opaque", b"y")
                 elif not os.path.lexists(own):
-                    os.mknod(own, stat.S_IFCHR, 0)
+                    os.link(whiteouts[0], own) if whiteouts else os.mknod(own, stat.S_IFCHR, 0)  # a link costs less
                     whiteouts.append(own)
             mount_overlay([folder], self._root + folder, tempfile.mkdtemp(dir=self._sandbox.work))
         except OSError:
@@ -130,9 +136,9 @@ class _MachineRoot:
     def _attach(self, tree: int, path: str) -> None:
         own = self._root + path
         if stat.S_ISDIR(os.fstat(tree).st_mode):
-            make_subfolder(Path(own))
+            self._make(path)
         else:
-            make_subfolder(Path(own).parent)
+            self._make(os.path.dirname(path))
             os.mknod(own, stat.S_IFREG)
         kernel.attach(tree, own)
 

@@ -30,11 +30,13 @@ def is_within(path: str, folders: Iterable[str]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Confinement:
-    """The real paths that a container without namespaces may use: it reads `shown` except for what is `hidden` in it,
-    and it also changes what is `writable`."""
+    """The real paths that a container without namespaces may use: it reads `shown` except for the folders `hidden`
+    and the `secrets` in /etc, as all do. `readable` and `writable` are its own."""
 
     shown: tuple[str, ...]
     hidden: tuple[str, ...]
+    secrets: tuple[str, ...]
+    readable: tuple[str, ...]
     writable: tuple[str, ...]
 
 

@@ -688,10 +688,10 @@ def _descriptors(peer: SelectorConnection) -> Iterator[list[int]]:
 
 def _unix_sockets(start: StartRequest) -> UnixSockets | None:
     def may_reach(thread: int, path: bytes) -> bool:
-        return given is None or is_within(confined_calls.real_path(thread, path), (*given.writable, *given.shown))
+        return given is None or is_within(confined_calls.real_path(thread, path), given.writable)
 
     given, folder = start.confinement, start.env.get(MARK)
-    return UnixSockets(str(Path(folder).parents[1]), may_reach) if folder else None
+    return UnixSockets(os.path.dirname(os.path.dirname(folder)), may_reach) if folder else None
 
 
 def _answer(peer: SelectorConnection, request: Message, answer: Message) -> None:
