@@ -58,7 +58,7 @@ class ContainerFiles:
     def log(self, key: ContainerKey) -> Path:
         return self.of(key) / "log"
 
-    def prepare(self, spec: ContainerSpec, linked: list[tuple[Mount, Path]] | None = None) -> Path:
+    def prepare(self, spec: ContainerSpec, *, linked: list[tuple[Mount, Path]] | None = None) -> Path:
         """Makes the home and the mounts of a container that is about to start, and returns its working directory.
         `linked` gets each mount with its source. Raises RuntimeFailure CreateContainerError."""
         home = self.home(spec.key)

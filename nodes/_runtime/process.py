@@ -46,7 +46,7 @@ class ProcessRuntime(ForkedRuntime):
             raise _needs_containers(f'the image volume "{name}"')
         chosen, spec = self._program(spec, built)
         sources: list[tuple[Mount, Path]] = []
-        work = self._files.prepare(spec, sources)
+        work = self._files.prepare(spec, linked=sources)
         if built is not None:
             await asyncio.to_thread(unpack, built.files, home)
         argv, builtin, env = list(self._words(spec.key, chosen.argv)), chosen.builtin, self._environment(spec)

@@ -18,7 +18,7 @@ from cluster._world.interface import Spec, eventually
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import call_blocking, encode_frame
-from cluster._world.proc.transport import handshakes
+from cluster._world.proc.transport import curve_auth, handshakes
 from cluster._world.proc.transport.bus import BusOptions, ZmqBus
 from cluster._world.proc.transport.curve_auth import CurveAuth
 from cluster._world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyPair
@@ -315,3 +315,9 @@ def test_a_world_closes_after_a_host_could_only_be_built_in_half(
     with pytest.raises(OSError, match="too many open files"):
         play(directory, join)
     assert left_open == [[]]
+
+
+def test_a_descriptor_that_has_become_another_socket_names_no_peer():
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        assert curve_auth._peer(ours.fileno()) == handshakes.UNKNOWN_ADDRESS

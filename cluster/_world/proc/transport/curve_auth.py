@@ -211,8 +211,8 @@ class SocketAuth:
 
 def _peer(fd: int) -> str:
     """The IP address of the other end; UNKNOWN_ADDRESS if it has closed already."""
-    try:
-        with socket.fromfd(fd, socket.AF_INET, socket.SOCK_STREAM) as sock:
-            return str(sock.getpeername()[0])
-    except OSError:
-        return handshakes.UNKNOWN_ADDRESS
+    with suppress(OSError), socket.fromfd(fd, socket.AF_INET, socket.SOCK_STREAM) as sock:
+        match sock.getpeername():  # by now the descriptor may be another kind of socket
+            case (str(ip), int()):
+                return ip
+    return handshakes.UNKNOWN_ADDRESS
