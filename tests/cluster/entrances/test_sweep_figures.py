@@ -549,7 +549,7 @@ def test_a_file_of_the_user_is_not_replaced_when_the_sweep_goes_on(capsys):
     main([*RUN, "--no-report"])
     Path("x/plot.svg").write_text("mine")
     assert (main(RUN), contents()["plot.svg"]) == (2, b"mine")
-    assert "was not written by this sweep" in capsys.readouterr().err
+    assert "error: x/plot.svg: " in capsys.readouterr().err
 
 
 def test_a_second_command_is_kept_out(pool, capsys):
