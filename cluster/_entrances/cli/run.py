@@ -398,7 +398,7 @@ async def _guarded(runner: Runner) -> None:
 def replay_command(directory: str, output: str) -> int:
     """Repeat the simulated run that is recorded in DIR, with its seed, and compare the two byte by byte.
 
-    Exit status: 0 they are the same, 1 they differ."""
+    Exit status: 0 they are the same, 1 they differ, 2 the run cannot be repeated, as one with code of yours."""
     place = Path(directory)
     before, _ = run_directory.load(place)
     scenario = scenario_to_repeat(place, before)

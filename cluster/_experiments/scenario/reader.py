@@ -110,7 +110,7 @@ def _read(
     addons: tuple[str, ...],
     inputs: Inputs,
 ) -> Scenario:
-    reading = ParseContext(place, None if folder is None else Path(folder), known, inputs)
+    reading = ParseContext(place, None if folder is None else Path(folder), known, inputs=inputs)
     scenario = _read_part(yaml_source.compose(text, place), reading, addons)
     return replace(scenario, text=text, object_places=tuple(reading.object_places))
 

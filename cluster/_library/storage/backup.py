@@ -225,14 +225,17 @@ class AtomicFile:
         except OSError as error:
             raise self._error(error) from None
 
-    def publish(self, contents: Mapping[str, Any]) -> dict[str, Any]:
-        """Gives the file its name. Returns the `contents` that `inspect` has found, with the names of the files."""
+    def publish(self) -> None:
+        self.path.rename(self.file)
+        sync_folder(self.file.absolute().parent)
+
+    def publish_with_keys(self, contents: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns the `contents` that `inspect` has found, with the names of the files."""
         try:  # the keys come first, so that no backup is ever without them
             keys = save_keys(self._keys_from, self.file) if self._keys_from and contents["encrypted"] else None
         except OSError as error:
             raise self._error(error) from None
-        self.path.rename(self.file)
-        sync_folder(self.file.absolute().parent)
+        self.publish()
         return {**contents, "file": str(self.file), "keys_file": keys and str(keys)}
 
     def discard(self) -> None:
@@ -257,7 +260,7 @@ async def write(backup: BackupDownload, aside: AtomicFile, setup: Setup | None =
     except OSError as error:
         raise UsageError(f"cannot be written: {error.strerror}", place=str(aside.file), status=1) from None
     data = await asyncio.to_thread(inspect, aside.path)
-    return {**aside.publish(data), "member": backup.member}
+    return {**aside.publish_with_keys(data), "member": backup.member}
 
 
 def _append(aside: AtomicFile, head: BackupHead, setup: Setup | None, parts: Iterable[bytes]) -> None:
@@ -278,7 +281,7 @@ async def write_from_disk(layout: Layout, spec: ClusterSpec, disk: MemberDisk, f
         head = BackupHead(layout.root.name, disk.index, disk.term, machine.space.revision, time.time())
         _append(aside, head, Setup.of(layout.root, spec), machine.dump())
         del machine  # checking loads it again
-        data = aside.publish(inspect(aside.path))
+        data = aside.publish_with_keys(inspect(aside.path))
     except BaseException:
         aside.discard()
         raise

@@ -42,7 +42,11 @@ def cut_application(
             found = study(it.application, options, wishes, executor)
         notes = it.notes_with(found.notes, executor.spoiled)
         answer: Answer = output.masked(replace(found, folder=folder.path, notes=notes))
-        answer = replace(answer, files_with_secrets=tuple(sorted(output.files_with_secrets)))
+        answer = replace(
+            answer,
+            files_with_secrets=tuple(sorted(output.files_with_secrets)),
+            files_with_literals=tuple(sorted(output.files_with_literals)),
+        )
         folder.write(PAGE, page.render(answer), _PUBLIC)
         folder.write(JSON, json.dumps(json_data.to_data(answer), indent=1) + "\n", _PUBLIC)
     return answer

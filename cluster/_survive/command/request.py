@@ -128,7 +128,11 @@ def _answer(
         notes = it.notes_with(survival.notes, executor.spoiled)
         survival = replace(survival, other_productions=tuple(sources.not_chosen), undeclared=tuple(sources.undeclared))
         survival = output.masked(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
-        survival = replace(survival, files_with_secrets=tuple(sorted(output.files_with_secrets)))
+        survival = replace(
+            survival,
+            files_with_secrets=tuple(sorted(output.files_with_secrets)),
+            files_with_literals=tuple(sorted(output.files_with_literals)),
+        )
         answer.write(survival, folder)
         if given.init:
             given.write_first_settings(survival, application, output)

@@ -29,7 +29,7 @@ def to_data(answer: Answer) -> dict[str, Any]:
         "unread": [{"name": part.name, "reason": part.reason, "remedy": part.remedy} for part in answer.unread],
         "limits": sentences.limits(answer),
         "notes": list(answer.notes),
-        "filesWithSecrets": list(answer.files_with_secrets),
+        "filesWithSecrets": sorted({*answer.files_with_secrets, *answer.files_with_literals}),
     }
 
 

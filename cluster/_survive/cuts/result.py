@@ -164,6 +164,8 @@ class Answer:
     """Each Service has here those of its workloads whose evicted pods are replaced at once."""
     files_with_secrets: tuple[str, ...] = ()
     """The files in its folder that need a secret value, and hold it."""
+    files_with_literals: tuple[str, ...] = ()
+    """The files in its folder that have a variable or an argument of a manifest, which may be secret."""
 
     @property
     def made(self) -> list[CutResult]:

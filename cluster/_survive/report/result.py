@@ -233,6 +233,8 @@ class Survival:
     diff: Diff | None = field(default=None, repr=False)
     limits: Mapping[str, float] = field(default_factory=dict, repr=False)
     files_with_secrets: tuple[str, ...] = field(default=(), repr=False)
+    files_with_literals: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
+    """The files in its folder that have a variable or an argument of a manifest, which may be secret."""
     unread: tuple[Unread, ...] = field(default=(), repr=False)
     provenance: Provenance = field(default_factory=Provenance, repr=False)
     safeguards: Mapping[str, Mapping[str, float]] = field(default_factory=dict, repr=False)

@@ -16,11 +16,13 @@ from typing import Any
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._experiments.history.credentials import is_credential, query_values
+from cluster._experiments.history.literal_places import may_have_literals, without_literals
 from cluster._experiments.history.secret_search import MASK
 from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.report.code_spans import changed
 from cluster._survive.application import stand_ins
 from cluster._survive.application.options import Options
+from cluster._survive.application.yaml_files import documents_in
 from cluster._survive.sources import kustomizations
 from cluster._survive.sources.chart_values import VALUES, known_values
 
@@ -43,6 +45,8 @@ class OutputFilter:
     def __init__(self) -> None:
         self.secrets = Secrets(placeholder=stand_ins.VALUE)
         self.files_with_secrets: set[str] = set()
+        self.files_with_literals: set[str] = set()
+        """The files that copy a variable, an argument or the like from a manifest. Any of those may be secret."""
         self._secret_lines: set[str] = set()
 
     # ── learning ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -86,6 +90,8 @@ class OutputFilter:
         """Returns what to write into a file of a study. Only a log does without the values."""
         if name.endswith(".log"):
             return self.secrets.in_text(text)
+        if name.endswith(".yaml") and may_have_literals(text) and _has_literals(text):
+            self.files_with_literals.add(name)
         has_secret_line = name.endswith(".diff") and not self._secret_lines.isdisjoint(text.split("\n"))
         if not has_secret_line and not self.secrets.lines_in(text):
             self.files_with_secrets.discard(name)
@@ -135,6 +141,14 @@ class OutputFilter:
         if isinstance(value, tuple):
             return tuple(self.masked(item, field) for item in value)
         return value
+
+
+def _has_literals(text: str) -> bool:
+    try:
+        documents = documents_in(text)
+    except UsageError:  # it is past the reader's limits
+        return True
+    return bool(without_literals(documents, lambda value: "") != documents)
 
 
 def assignments_in(settings: Iterable[str]) -> list[str]:

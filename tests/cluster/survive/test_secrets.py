@@ -327,6 +327,18 @@ def test_a_default_password_of_a_chart_is_known_without_its_name(chart):
     assert sources.output.file("application.yaml", "args: [orders]") == "args: [orders]"
 
 
+@pytest.mark.parametrize("field", ["env", "args", "command"])
+def test_a_file_with_a_literal_value_is_listed_under_any_name(field):
+    given = [{"name": "PLACE", "value": "Zq8marked"}] if field == "env" else ["Zq8marked"]
+    objects = list(yaml.safe_load_all(APP))
+    deployment = next(each for each in objects if each["kind"] == "Deployment")
+    deployment["spec"]["template"]["spec"]["containers"][0][field] = given
+    write("app.yaml", yaml.safe_dump_all(objects))
+    assert main(["survive", "app.yaml", "--faults", "kill,delete", "--jobs", "1", "--out", "answer"]) == 1
+    holding = {file.name for file in Path("answer").iterdir() if b"Zq8marked" in file.read_bytes()}
+    assert set() < holding <= set(json.loads(Path("answer/survive.json").read_text())["filesWithSecrets"])
+
+
 def test_a_baseline_makes_no_secret_of_the_names_of_files_with_secrets(capsys):
     stored = json.loads((Path(__file__).parents[2] / "releases/survive-bbb46362.json").read_text())["plain"]
     write("survive.json", json.dumps(stored | {"filesWithSecrets": ["application.yaml"]}))

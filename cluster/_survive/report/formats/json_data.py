@@ -57,7 +57,7 @@ def to_data(report: Report) -> dict[str, Any]:
         "workloadsTried": survival.workloads_tried,
         "unread": list(map(_unread, survival.unread)),
         "files": dict(survival.files),
-        "filesWithSecrets": list(survival.files_with_secrets),
+        "filesWithSecrets": sorted({*survival.files_with_secrets, *survival.files_with_literals}),
         "notes": list(survival.notes),
         "remarks": list(report.remarks),
     }
