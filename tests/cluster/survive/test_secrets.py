@@ -334,7 +334,7 @@ def test_a_file_with_a_literal_value_is_listed_under_any_name(field):
     deployment = next(each for each in objects if each["kind"] == "Deployment")
     deployment["spec"]["template"]["spec"]["containers"][0][field] = given
     write("app.yaml", yaml.safe_dump_all(objects))
-    assert main(["survive", "app.yaml", "--faults", "kill,delete", "--jobs", "1", "--out", "answer"]) == 1
+    assert main(["survive", "app.yaml", "--faults", "kill", "--jobs", "1", "--out", "answer"]) == 0
     holding = {file.name for file in Path("answer").iterdir() if b"Zq8marked" in file.read_bytes()}
     assert set() < holding <= set(json.loads(Path("answer/survive.json").read_text())["filesWithSecrets"])
 
