@@ -340,6 +340,12 @@ def test_a_udp_client_of_a_pod_takes_only_the_datagrams_of_the_server_that_it_ha
         assert pod("data, sender = s.recvfrom(9)\ndata.decode(), sender[1]") == ["server", port]
 
 
+def test_a_program_that_cannot_be_looked_into_opens_no_port(intercepted, port):
+    pod = intercepted.container(1, contained=False)
+    pod("ctypes.CDLL(None).prctl(4, 0, 0, 0, 0)")  # PR_SET_DUMPABLE
+    assert [pod(f"bound('0.0.0.0', {port})"), pod("socket().listen()")] == ["EACCES"] * 2
+
+
 def test_nothing_leaves_a_pod_while_no_data_path_has_started(intercepted, port, monkeypatch):
     monkeypatch.setattr(link, "TIMEOUT", 0.1)
     client, server = intercepted.container(1), intercepted.container(2)

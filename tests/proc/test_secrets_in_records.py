@@ -162,6 +162,16 @@ def test_the_secrets_that_a_running_cluster_had_before_are_masked():
     assert not has_value(bodies)
 
 
+def test_the_bodies_of_a_run_have_no_entry_of_a_config_map():
+    given = "{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {login: Zq1given}}"
+    timeline = "[{patch: {object: configmap/c, patch: {data: {place: Zq2patched}}}}]"
+    cluster = f"{{masters: 1, objects: [{given}]}}"
+    Path("s.yaml").write_text(f"{{capstan: 1, cluster: {cluster}, timeline: {timeline}, checks: [steady-state]}}")
+    capstan.run("s.yaml", world="sim", out="out")
+    bodies = "".join(row["body"] or "" for row in capstan.load("out").rows("messages", bodies=True))
+    assert [word in bodies for word in ("login", "place", "Zq1", "Zq2")] == [True, True, False, False]
+
+
 def test_the_report_of_a_folder_of_an_earlier_release_is_masked():
     command("run", "cut.yaml", "-f", "app.yaml", "--world", "sim", "--out", "out", status=1, warnings=1)
     data = json.loads(Path("out/run.json").read_text())

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from tests.lanes import ROOT
-from tests.proc.harness import PATIENCE
+from tests.proc.harness import PATIENCE, until
 from tests.proc.test_simulated_cluster import simulated
 from tests.proc.test_states_page import MISPLACED, ROWS, assert_fits, open_projector
 from tests.proc.test_ui import MARKUP, Tab, serving
@@ -221,6 +221,8 @@ def test_an_old_leader_gives_a_stale_read_and_its_write_is_overwritten(tab, tmp_
         tab.until(f"{CROSSES} === 2")
         for does, crosses in (("timeout", 1), ("write", 0)):
             lecturer.host(new, does)
+            # On a busy machine the page may still show the moment before the click, when no message was under way.
+            until(lambda: tab.ask(STEERING)["messages"])
             tab.until(f"{CROSSES} === {crosses}")
             while tab.ask(STEERING)["messages"]:
                 lecturer.click("#deliver-all")

@@ -76,7 +76,12 @@ class Served:
 
 class Tab(Browser):
     def sees(self, selector, text=""):
-        self.until(f"document.querySelector({json.dumps(selector)}).textContent.includes({json.dumps(text)})")
+        element = f"document.querySelector({json.dumps(selector)})"
+        try:
+            self.until(f"{element}.textContent.includes({json.dumps(text)})")
+        except AssertionError as error:
+            error.add_note(f"It shows: {self.ask(f'{element}?.textContent')}")
+            raise
 
     def press(self, selector):
         """Found and clicked in one step: the page may change at any time."""

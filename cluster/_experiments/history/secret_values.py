@@ -187,9 +187,9 @@ class Secrets:
         own = [value for value in places.values - self._search.values if not self._search.is_part_of_name(value)]
         return _with_texts(masked, SecretSearch(own, places.names).masked) if own else masked
 
-    def in_body(self, body: Any) -> Any:
-        """Masks the body of a component's message. ConfigMaps stay readable, since workloads keep their data there."""
-        return without_manifests_values(self.in_data(body), in_config_maps=False)
+    def in_body(self, body: Any, *, in_config_maps: bool = False) -> Any:
+        """Masks the body of a component's message. In a running cluster, users follow their writes to ConfigMaps."""
+        return without_manifests_values(self.in_data(body), in_config_maps=in_config_maps)
 
     def in_own_body(self, body: Any) -> Any:
         """Masks the body of a message of the user's hosts. A number such as a fencing `token` stays readable."""

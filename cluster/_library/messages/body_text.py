@@ -1,7 +1,9 @@
 """The one way from the packed body of a message to a text that may be shown."""
 
 import json
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from cluster._experiments.history.secret_places import PublicText
@@ -20,15 +22,17 @@ _LONGEST_TEXT = 4096
 NOT_SEARCHED = "(left out: it may quote a Secret, and the Secrets could not be read yet)"
 
 
-def body_text(kind: str, packed: bytes, secrets: Secrets | None) -> str:
+def body_text(kind: str, packed: bytes, secrets: Secrets | None, *, is_of_run: bool = False) -> str:
     """Returns one line of JSON in ASCII with all secrets masked, or only the size if the body cannot be decoded.
 
     `secrets` are those of the cluster. Without them, the messages of Events and statuses are left out, because they
-    quote what containers and probes have written."""
+    quote what containers and probes have written. What `is_of_run` may be published in a report."""
     if kind.startswith(_OPAQUE):
         return _size(len(packed))
     known = Secrets() if secrets is None else secrets
-    mask = known.in_message_about_secret if kind.startswith("secret.") else known.in_body
+    mask: Callable[[Any], Any] = partial(known.in_body, in_config_maps=is_of_run)
+    if kind.startswith("secret.") or (is_of_run and kind == "configmap.patch"):  # a patch does not say what it is for
+        mask = known.in_message_about_secret
     try:
         return json.dumps(mask(_readable(decoded(kind, unpack(packed)), shows_quotes=secrets is not None)))
     except ValueError, TypeError, LookupError, RecursionError:

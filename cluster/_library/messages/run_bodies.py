@@ -38,7 +38,7 @@ class RunBodies:
         sent, packed = self._bodies[sender, id]
         if is_own_message(sender, sent[6], self._added):
             return own_body_text(packed, self._secrets)
-        return body_text(sent[5], packed, self._secrets)
+        return body_text(sent[5], packed, self._secrets, is_of_run=True)
 
     def body_of(self, sender: str, id: int) -> str:
         return self.text_of(sender, id) or self._if_absent

@@ -235,7 +235,8 @@ class Interceptor:
             sock = call.socket()
         except PermissionError:
             self._note_unreached(f"a program of {caller.origin.pod or caller.origin.machine} forbids ptrace")
-            return None
+            is_unguarded = caller.localhost is not None and call.name in ("bind", "listen")
+            return -errno.EACCES if is_unguarded else None  # every account would reach that socket
         except OSError as error:
             return None if error.errno in _KERNELS_ERRORS else _failure(error)
         with sock:

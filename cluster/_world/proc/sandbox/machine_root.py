@@ -115,7 +115,7 @@ class _MachineRoot:
         """Mounts an overlay of the container's folder over the machine's. Returns False if that cannot be done."""
         if _below(self._root, [folder]):
             return False
-        whiteouts = []
+        whiteouts: list[str] = []
         try:
             for path in self._hidden:
                 if not _below(path, [folder]) or not os.path.lexists(path):

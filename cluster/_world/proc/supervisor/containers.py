@@ -422,11 +422,8 @@ class Containers:
         id, place = "", None
         if container is not None and (start := container.request) is not None:
             self.faults.check_exec(container)
-            id, origin, program = (
-                start.id,
-                start.origin,
-                replace(program, rlimits=start.rlimits, confinement=start.confinement),
-            )
+            id, origin = start.id, start.origin
+            program = replace(program, rlimits=start.rlimits, confinement=start.confinement)
             place = Place(start.sandbox, inside=container.init) if start.sandbox else None
 
         def ready(pid: int, listener: int | None, unreached: str) -> bool:

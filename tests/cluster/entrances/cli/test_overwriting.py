@@ -264,7 +264,9 @@ REPEATED = {
 }
 
 
-@pytest.mark.parametrize("line", REPEATED)
+@pytest.mark.parametrize(
+    "line", [pytest.param(line, marks=pytest.mark.plain if "lab check" in line else ()) for line in REPEATED]
+)
 def test_own_output_is_replaced_and_nothing_else_has_its_names(line, capsys):
     plant("notes.txt")
     before = contents()
