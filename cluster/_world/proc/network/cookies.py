@@ -12,7 +12,7 @@ import socket
 import struct
 from collections.abc import Iterable, Iterator, Sequence
 
-from cluster._world.proc.network.sockets import Control, SocketAddress, has_peer, in_family
+from cluster._world.proc.network.sockets import Control, SocketAddress, in_family
 
 _ROUTER_ALERT = bytes((148, 12, 1, 1))
 """The option's type and length, and a value for which no router is alerted."""
@@ -56,13 +56,10 @@ def is_in(cookie: bytes, received: Iterable[Control]) -> bool:
 
 
 def connect(sock: socket.socket, to: SocketAddress, cookie: bytes) -> int:
-    """Does `connect_ex`, so that what the socket sends has this cookie, or none. Of TCP only the SYN needs it."""
+    """Does `connect_ex`, so that what the socket sends has this cookie, or none."""
     if ":" not in to[0]:
         sock.setsockopt(socket.IPPROTO_IP, socket.IP_OPTIONS, cookie)
-        error = sock.connect_ex(in_family(sock, to))
-        if sock.type == socket.SOCK_STREAM and has_peer(sock):
-            sock.setsockopt(socket.IPPROTO_IP, socket.IP_OPTIONS, b"")  # the kernel is slower with options
-        return error
+        return sock.connect_ex(in_family(sock, to))
     if cookie:
         flow, hops = _in_ipv6(cookie)
         options = {_IPV6_FLOWINFO_SEND: 1, socket.IPV6_TCLASS: flow >> 20, socket.IPV6_UNICAST_HOPS: hops}
