@@ -100,7 +100,7 @@ def refuse_input(file: Path, inputs: Iterable[Path]) -> None:
 
 
 def require_replaceable(file: Path, inputs: Iterable[Path]) -> None:
-    """As `refuse_input`, for a result that is written under another name and then takes the file's place."""
+    """Refuses an input or a special file, for a result that is written aside and then takes the file's place."""
     if not file.parent.is_dir():
         raise UsageError("its folder does not exist", place=str(file), remedy="make it first, or name another file")
     if file.exists() and not file.is_file():  # a device or a pipe would be gone afterwards

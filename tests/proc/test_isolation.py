@@ -77,7 +77,7 @@ def test_a_second_account_gets_no_data_from_any_socket(shell, other_account, tmp
         subprocess.check_output([sys.executable, "-c", LISTER, "" if shell.is_private else shell.home])
     )
     ports = {each["nodePort"] for each in shell.data("get", "service", "marked")["spec"]["ports"]} | {17000, 53, 20053}
-    # Of UDP, a client's socket and the pod's localhost answer nobody outside of the pod.
+    # Of UDP, a client's socket and the pod's localhost answer only inside the pod.
     wanted = [
         f"{kind} {ip} {port}"
         for kind, ip, port, program in sockets

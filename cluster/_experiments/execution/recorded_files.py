@@ -14,7 +14,7 @@ from cluster._experiments.scenario.model import Scenario
 from cluster._world.wire import pack, unpack
 
 FILE = "scenario-files.msgpack"
-"""It has the version of its folder."""
+"""This file has no version of its own, since that of the run's folder covers it."""
 
 
 def write_documents(folder: Path, scenario: Scenario) -> None:

@@ -48,7 +48,7 @@ NO_INPUTS = {
     "TOP.name": "only its default comes from a file",
     **dict.fromkeys(("stress.volume", "poweroff.order", "crashPoint.order"), "these choose a fault"),
     **dict.fromkeys(("crashPoint.files", "disk.files"), "these are on the cluster's disks"),
-    "crashPoint.state": "a bundle is Capstan's own record, which nobody edits",
+    "crashPoint.state": "a bundle is Capstan's own record, and is not edited",
 }
 
 
