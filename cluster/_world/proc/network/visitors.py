@@ -36,8 +36,9 @@ class Visitors:
         self._accounts = Accounts()
         self._ends: set[_End] = set()
         self._sessions: OrderedDict[tuple[socket.socket, SocketAddress], socket.socket] = OrderedDict()
-        self._own: dict[socket.socket, SocketAddress] = {}
-        """The sockets that lead to servers. They reach the guard again if its server has stopped listening."""
+        self._own: dict[socket.socket, tuple[int, SocketAddress, SocketAddress]] = {}
+        """The type and both ends of each socket that leads to a server. It reaches the guard again if the server has
+        stopped listening. Its own end is not enough, since the kernel gives one port to clients of several servers."""
 
     def close(self) -> None:
         """Closes only descriptors, so a forked child may call it."""
@@ -61,7 +62,7 @@ class Visitors:
             self._end_session(self._sessions.pop(key))
 
     def _is_welcome(self, sock: socket.socket, client: SocketAddress) -> bool:
-        is_own = (client[0].removeprefix(MAPPED), client[1]) in self._own.values()
+        is_own = (sock.type, (client[0].removeprefix(MAPPED), client[1]), own_address(sock)) in self._own.values()
         return not is_own and self._accounts.is_ours(sock, client)
 
     def _dial(self, at: socket.socket, client: SocketAddress) -> socket.socket:
@@ -75,7 +76,7 @@ class Visitors:
         except OSError:
             sock.close()
             raise
-        self._own[sock] = own_address(sock)
+        self._own[sock] = sock.type, own_address(sock), to
         return sock
 
     def _relay(self, client: socket.socket, address: SocketAddress) -> None:
