@@ -28,26 +28,12 @@ SIDE_BY_SIDE := --no-print-directory --keep-going $(if $(filter output-sync,$(.F
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: picture tour quick usage test test-all test-rest soak lanes pure plain proc lint types check coverage constraints
+.PHONY: picture tour test test-all test-rest soak lanes pure plain proc lint types check coverage constraints
 .PHONY: mutants differential fidelity conformance durations cores mypy-cache test-cache sim bench site bytecode clean
 .PHONY: scripts check-scripts node
 
 tour:
 	@CAPSTAN_VENV="$(VENV)" $(PYTHON) launch.py tour
-
-# ARGS=--help has the options. make exits with 2 whatever has failed, and with 1 only under --question. So that flag
-# gives an incomplete run the status 1. Under it, only the lines with a + are carried out.
-ifeq ($(MAKECMDGOALS),quick)
-MAKEFLAGS += --question
-endif
-quick:
-	+@MAKEFLAGS= $(MAKE) --no-print-directory --silent PYTHON="$(PYTHON)" VENV="$(VENV)" $(VENV)/.installed bytecode
-	+@MAKEFLAGS= $(BIN)/python -m tests.quick --jobs $(JOBS) $(ARGS); status=$$?; \
-		case $$status in 3) exit 1;; 1) exit 2;; *) exit $$status;; esac
-
-# Renews the record from which `make quick` chooses. ARGS=--all runs all tests for it.
-usage: $(VENV)/.installed
-	$(BIN)/python -m tests.usage $(ARGS)
 
 test: lint bytecode
 	@echo "Running the tests in three lanes. Each prints its results when it ends, within a few minutes."

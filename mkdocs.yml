@@ -151,5 +151,4 @@ nav:
       - contributing/architecture.md
       - contributing/decisions.md
       - contributing/testing.md
-      - contributing/quick.md
       - contributing/component-checks.md
