@@ -4,7 +4,5 @@ A bench module has `async def run(options: Options) -> list[Row]` or a plain `de
 """
 
 from cluster._base import windows
-from cluster._legacy.finder import install
 
 windows.refuse()
-install(__name__)

@@ -12,7 +12,6 @@ The code lies in private wings, and each wing's `__init__.py` has a map of it:
     _survive        what takes an application down, and the patches that mend it
     _course         the labs' grader, and nodes in any language
     _entrances      the command line, the Python API, the live page and the gym
-    _legacy         the paths and names of earlier releases
 
 Below a wing, files and names are plain, and an underscore means private to a module or a class. New code goes into a
 wing. The folders `controllers`, `labs` and `testing` hold only the public modules that labs and users' tests import.
@@ -29,9 +28,7 @@ if sys.version_info < (3, 14):
     raise RuntimeError("Capstan needs Python 3.15 or later; get it from python.org, or by `uv python install 3.15`")
 
 from cluster._base import compiled, windows
-from cluster._legacy.finder import install
 
-install(__name__)
 if compiled.is_own_program():
     from cluster._base.compiled import dataclass_methods
 

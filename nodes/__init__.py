@@ -11,7 +11,5 @@ These wings are private, like those of `cluster`. The folder `proxy` holds only 
 """
 
 from cluster._base import windows
-from cluster._legacy.finder import install
 
 windows.refuse()
-install(__name__)

@@ -29,7 +29,5 @@ Keys and values are bytes; nothing here knows Kubernetes.
 """
 
 from cluster._base import windows
-from cluster._legacy.finder import install
 
 windows.refuse()
-install(__name__)

@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[1]
 DURATIONS = ROOT / "tests/durations.txt"
 LANES = ("plain", "pure", "proc")
 
-PLAIN = ("tests/cluster/course/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py", "tests/test_moved.py")
+PLAIN = ("tests/cluster/course/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py")
 """These patch or extend the cores, like single tests that are marked `plain`."""
 CORE = (
     "tests/store/test_",

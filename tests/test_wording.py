@@ -48,8 +48,7 @@ TEXTS = (".py", ".md", ".yaml", ".toml", ".j2", ".js", ".css", "")
 def files(folder: str) -> list[Path]:
     path = ROOT / folder
     found = [path] if path.is_file() else sorted(p for p in path.rglob("*") if p.is_file() and p.suffix in TEXTS)
-    # The names of earlier releases must stand as they were.
-    return [p for p in found if not {"__pycache__", "_legacy"} & set(p.parts)]
+    return [p for p in found if "__pycache__" not in p.parts]
 
 
 @pytest.mark.parametrize("folder", FOLDERS)

@@ -21,7 +21,7 @@ from cluster._world.decisions.values import record
 from cluster._world.host import Host
 from cluster._world.member_host import cluster_of_host
 from cluster._world.rpc import Request, Rpc
-from nodes._proxy.balance import MODES, EndpointBalancer
+from nodes._proxy.balance import MODES
 from nodes._proxy.decisions import routed
 from nodes.proxy.table import Changes, ServiceTable
 
@@ -40,10 +40,8 @@ class Config:
     forward: bool = False
     """Whether to forward connections, or only to keep the table (in the simulator)."""
     mode: str = "random"
-    machines: Mapping[str, str] = field(default_factory=dict)
-    """Node name to machine, if they differ."""
     container_socket: str = ""
-    """With it the proxy programs the cluster's data path, policies included; without, it forwards TCP itself."""
+    """Where the proxy starts the cluster's data path, which it programs if it forwards."""
     simulated_path: bool = False
     """Whether it programs the simulator's data path, which exists only in runs with HTTP clients."""
 
@@ -52,6 +50,8 @@ class Config:
             raise UsageError(f"unknown mode {self.mode!r}", place="proxy", remedy=f"one of {', '.join(MODES)}")
         if self.forward and not self.node_ip:
             raise UsageError("forwarding needs a node_ip", place="proxy")
+        if self.forward and not self.container_socket:
+            raise UsageError("forwarding needs a container_socket", place="proxy")
 
 
 async def run(host: Host, config: Config) -> None:
@@ -79,29 +79,21 @@ async def serve(host: Host, config: Config, new_proxy: Callable[[Rpc], Proxy]) -
 
         health = HealthServers(host, config.node_ip, proxy.table, config.container_socket)
         informers.cache.on_change("Service", health.service_changed)
-    try:
-        async with asyncio.TaskGroup() as group:
-            group.create_task(informers.run())
-            if config.simulated_path or (config.forward and config.container_socket):
-                await proxy.program(informers)
-            else:
-                await informers.wait_synced()
-                proxy.start()
-    finally:
-        proxy.close()
+    async with asyncio.TaskGroup() as group:
+        group.create_task(informers.run())
+        if config.simulated_path or config.forward:
+            await proxy.program(informers)
+        else:
+            await informers.wait_synced()
 
 
 class Proxy:
-    """Passes the table's changes to the journal, the balancer and the forwarder."""
+    """Passes the table's changes to the journal and the data path."""
 
     def __init__(self, host: Host, config: Config) -> None:
         self.table = ServiceTable(config.node, config.node_ip)
         self._host = host
         self._config = config
-        self._balancer = EndpointBalancer(config.mode, host.rng)
-        self._apply: Callable[[], None] | None = None
-        self._close: Callable[[], None] | None = None
-        self._scheduled = False
         self._policies = network_policy.PolicySet()
         self._programmer: Programmer | None = None
         self.lab: Mapping[str, Any] | None = None
@@ -162,23 +154,6 @@ class Proxy:
         if new is not None:
             self._on_changes(self.table.zone(views.node_zone(new)))
 
-    def start(self) -> None:
-        """The table is complete: forward connections from now on, if configured."""
-        if not self._config.forward:
-            return
-        # No cluster comes here, only a program that runs a proxy without a data path.
-        from cluster._legacy.adapters.proxy_forward import Forwarder
-
-        machines = self._config.machines
-        forwarder = Forwarder(self._host, self._balancer, lambda node: machines.get(node, node), self._config.node_ip)
-        self._apply = lambda: forwarder.apply(self.table.rules)
-        self._close = forwarder.close
-        self._apply()
-
-    def close(self) -> None:
-        if self._close is not None:
-            self._close()
-
     def service_changed(self, old: Object | None, new: Object | None) -> None:
         changes = self.table.service(old, new)
         self._record(changes, "Service", old, new)
@@ -207,14 +182,3 @@ class Proxy:
                 self._host.note("unknown-scheduler", {"service": rule.service, "known": list(MODES)})
         if self._programmer is not None:
             self._programmer.send([*changes.removed, *changes.set], [])
-        for key in changes.removed:
-            self._balancer.forget(key)
-        if self._apply is not None and (changes.set or changes.removed) and not self._scheduled:
-            # All changes of one turn together, so that a Service frees its port before another one binds it.
-            self._scheduled = True
-            asyncio.get_running_loop().call_soon(self._apply_now)
-
-    def _apply_now(self) -> None:
-        self._scheduled = False
-        if self._apply is not None:
-            self._apply()

@@ -42,13 +42,11 @@ NEEDING_LINUX = {
     "an address for each machine": (
         f"{_CLI}/test_backups.py::test_the_subnet_of_a_neighbour_or_with_a_busy_port_is_not_taken",
         "cluster/kubernetes/test_topology.py::test_two_members_on_one_machine_have_different_ports",
-        "nodes/proxy/test_forward.py",
         "proc/test_curve.py::test_bytes_that_are_not_zeromq",
     ),
     "what only /proc tells of a process": (
         "cluster/entrances/testing/test_grounds.py::test_a_process_that_runs_is_busy_and_one_that_is_gone_is_not",
         "cluster/kubernetes/apiserver/rest/test_metrics.py::test_names_types_labels_and_buckets",
-        "test_legacy.py::test_the_text_of_metrics",
     ),
     "the test finds open files in /proc": (
         "cluster/base/test_durable.py::*_synced_*",

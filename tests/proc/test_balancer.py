@@ -1,6 +1,7 @@
 """The balancer over real sockets on loopback. Nothing here waits for a time: every step waits for its own event."""
 
 import asyncio
+import socket
 from collections.abc import Awaitable, Callable
 from random import Random
 from types import SimpleNamespace
@@ -12,12 +13,18 @@ from cluster._kubernetes.balancer import servers
 from cluster._kubernetes.balancer.component import Balancer, Config
 from cluster._world.host import Host
 from cluster._world.interface import eventually
-from tests.nodes.proxy.test_forward import Links, free_port
+from tests.proc.test_etcd import Links
 
 pytestmark = pytest.mark.proc
 
 ADDRESS = "127.78.0.250"
 WITHIN = 60.0
+
+
+def free_port(ip: str) -> int:
+    with socket.socket() as probe:
+        probe.bind((ip, 0))
+        return int(probe.getsockname()[1])
 
 
 class FakeApiserver:

@@ -52,8 +52,7 @@ now = dict(functions())
 changed = [name for name, value in before.items() if now.get(name) is not value]
 changed += [name for name, value in settings().items() if value != was[name]]
 ours = [finder for finder in sys.meta_path if type(finder).__module__.startswith(("cluster", "capstan"))]
-answered = [name for name in ("json", "yaml.nodes", "own", "clusters") if any(f.find_spec(name, None) for f in ours)]
-print(json.dumps({"changed": changed, "finders": [type(each).__module__ for each in ours], "answered": answered}))
+print(json.dumps({"changed": changed, "finders": [type(each).__module__ for each in ours]}))
 """
 OWN = "import logging\nasync def run(host):\n    logging.warning('up')\n    host.decide('up')\n"
 SCENARIO = "{capstan: 1, cluster: {only: hosts, add: {own: own.py:run}}, duration: 1s, checks: [faults-hit]}"
@@ -71,5 +70,4 @@ def test_a_program_that_uses_capstan_keeps_its_interpreter(tmp_path):
     (tmp_path / "scenario.yaml").write_text(SCENARIO)
     (tmp_path / "program.py").write_text(PROGRAM)
     found = json.loads(python("-m", "program", cwd=tmp_path).splitlines()[-1])
-    # The old paths of Capstan's own modules need that finder, and it answers for no other package.
-    assert found == {"changed": [], "finders": ["cluster._legacy.finder"], "answered": []}
+    assert found == {"changed": [], "finders": []}

@@ -100,7 +100,7 @@ def test_an_old_python_can_read_the_sentence():
         ("-c", "from capstan import Cluster"),
         ("-c", "from cluster.testing.cluster import Cluster"),
         ("-c", "from cluster.labs.raft import *"),
-        ("-c", "import cluster.experiments.runner"),
+        ("-c", "import cluster._experiments.execution.runner"),
         ("-c", "import nodes.proxy.table"),
         ("-c", "import store.member"),
     ],

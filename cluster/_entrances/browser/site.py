@@ -49,7 +49,7 @@ _DISTRIBUTIONS = (
     "google-crc32c",
     "mypy_extensions",
 )
-_LEFT_OUT = ("cluster/_course/", "cluster/_base/compiled/lib/", "cluster/labs/", "cluster/_legacy/adapters/")
+_LEFT_OUT = ("cluster/_course/", "cluster/_base/compiled/lib/", "cluster/labs/")
 _POLICY = "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'none'"
 _MARK = "site.json"
 _is_own_mark = begins_with(r'\{"release": "[^"]*", "bytesUntilStart": ')

@@ -291,7 +291,7 @@ def test_ctrl_c_ends_the_call_although_the_world_has_dropped_the_first_cancellat
 
 def test_only_the_injector_calls_actions():
     files = Path(capstan.__file__).parents[1].glob("cluster/**/*.py")
-    callers = [file.name for file in files if "_legacy" not in file.parts and "ACTION_FUNCTIONS[" in file.read_text()]
+    callers = [file.name for file in files if "ACTION_FUNCTIONS[" in file.read_text()]
     assert callers == ["injector.py"]
 
 

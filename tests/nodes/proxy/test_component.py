@@ -46,3 +46,5 @@ def test_an_invalid_configuration_is_refused() -> None:
         component.Config(apiservers=("a",), node="worker-0", mode="least")
     with pytest.raises(UsageError, match="node_ip"):
         component.Config(apiservers=("a",), node="worker-0", forward=True)
+    with pytest.raises(UsageError, match="container_socket"):
+        component.Config(apiservers=("a",), node="worker-0", node_ip="127.78.1.1", forward=True)

@@ -1,16 +1,29 @@
 """The references of a released course keep their points under the grader of today."""
 
+import io
+import subprocess
+import tarfile
+from pathlib import Path
+
 import pytest
 
 from cluster._course.labs import grading
 from cluster._course.labs.definition import load_lab, shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.simulation import Solution
-from tests.test_moved import sources
 
 pytestmark = pytest.mark.slow
 
+ROOT = Path(__file__).resolve().parents[4]
 RELEASE, LABS = "0ca710d", range(1, 12)
+
+
+def sources(release, paths, suffixes):
+    archive = subprocess.run(["git", "-C", str(ROOT), "archive", release, *paths], capture_output=True)
+    if archive.returncode and subprocess.run(["git", "-C", str(ROOT), "cat-file", "-e", release]).returncode:
+        pytest.skip(f"the history of this checkout does not reach back to {release}")
+    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tar:
+        return {f.name: tar.extractfile(f).read().decode() for f in tar if f.isfile() and f.name.endswith(suffixes)}
 
 
 @pytest.fixture(scope="module")

@@ -6,12 +6,11 @@ from hypothesis import strategies as st
 
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.linearizability.check import check_history
-from cluster._experiments.history import edn, msgpack_format
+from cluster._experiments.history import edn, edn_lines, msgpack_format
 from cluster._experiments.history.edn import Keyword
 from cluster._experiments.history.formats import WRITABLE, detect, dump, load
-from cluster._experiments.history.jepsen import from_log, to_log
+from cluster._experiments.history.jepsen import from_elements, from_log, to_log
 from cluster._experiments.history.record import NEVER, Operation, Recorder
-from cluster._legacy.adapters.unused_checks import from_edn
 from tests.examples import examples
 
 LOSSLESS = [format for format in WRITABLE if format != "log"]
@@ -60,6 +59,10 @@ JEPSEN = """\
 {:type :invoke, :f :cas, :value [0 [1 2]], :process 1, :time 5000000000, :index 5}
 {:type :fail, :f :cas, :value [0 [1 2]], :process 1, :time 6000000000, :index 6}
 """
+
+
+def from_edn(text: str, place: str = "history.edn") -> tuple[Operation, ...]:
+    return from_elements(lambda: edn_lines.elements([text], place), place)
 
 
 def test_a_keyed_history_of_jepsen_is_read() -> None:

@@ -6,7 +6,6 @@ from hypothesis import strategies as st
 from cluster._experiments.history.record import Operation
 from cluster._experiments.report import traffic
 from cluster._experiments.report.messages import ARRIVAL_UNKNOWN, match_messages
-from cluster._legacy.adapters.unused_checks import base_kind
 from cluster._world.journal import Record
 from tests.cluster.experiments.report.runs import cluster_run, store_run
 
@@ -114,8 +113,6 @@ def test_without_answered_operations_there_is_no_number_per_operation() -> None:
     assert traffic.traffic(match_messages([SEND]), [refused]).per_operation(5) is None
 
 
-def test_the_base_and_the_family_of_a_kind() -> None:
-    assert base_kind("pod.watch.items") == base_kind("pod.watch.ping") == "pod.watch"
-    assert base_kind("store.txn.many.reply") == base_kind("store.txn") == "store.txn"
+def test_the_family_of_a_kind() -> None:
     kinds = {traffic.family(m.kind) for m in match_messages(cluster_run().records)}
     assert {"raft", "store", "pod", "node", "lease"} <= kinds

@@ -9,6 +9,7 @@ import pytest
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
+from cluster._experiments.checkers.kubernetes.jobs import JobHistories
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.cache import Cache, Scope
 from cluster._kubernetes.controllers import job as job_controller
@@ -16,7 +17,6 @@ from cluster._kubernetes.controllers.controller import Context
 from cluster._kubernetes.controllers.job import CONTROLLER, finished
 from cluster._kubernetes.controllers.job_tracking import is_tracked
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor, PlanFailed
-from cluster._legacy.adapters.unused_checks import find_miscounted_pods
 from cluster.controllers.plan import Plan
 from tests.cluster.kubernetes.controllers.fake_apiserver import FakeApiserver
 from tests.cluster.kubernetes.controllers.objects import NOW, make, template
@@ -168,7 +168,9 @@ async def run(seed, steps=500):
 
 def problems(server):
     """What the log says against exact counting."""
-    return [str(found) for found in find_miscounted_pods({"type": type, "object": obj} for type, obj in server.log)]
+    histories = JobHistories()
+    found = [violation for type, obj in server.log for violation in histories.apply({"type": type, "object": obj})]
+    return [str(violation) for violation in (*found, *histories.uncounted())]
 
 
 @pytest.mark.costly(seeds=3)

@@ -1,7 +1,8 @@
 """The search against a brute-force twin, and against histories whose verdict is known."""
 
 import os
-from dataclasses import replace
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from itertools import combinations, permutations
 from pathlib import Path
 from random import Random
@@ -13,10 +14,16 @@ from hypothesis import strategies as st
 
 from bench.check import registers
 from cluster._experiments.checkers.linearizability.check import Budget, check_history
-from cluster._experiments.checkers.linearizability.models import CasRegister, Model, Register
+from cluster._experiments.checkers.linearizability.models import (
+    CasRegister,
+    Model,
+    Register,
+    SearchHints,
+    State,
+    no_hints,
+)
 from cluster._experiments.history.jepsen import from_log
 from cluster._experiments.history.record import NEVER, Kind, Operation, Outcome
-from cluster._legacy.adapters.unused_checks import RevisionedKey
 from tests.examples import examples
 
 RECORDED = os.environ.get("CAPSTAN_ETCD_HISTORIES", "")
@@ -71,6 +78,65 @@ def operations(draw: st.DrawFn) -> Operation:
     if outcome == "ok" and kind == "cas":
         result = draw(st.booleans())
     return op(kind, value, start, end, result, outcome)
+
+
+@dataclass(frozen=True, slots=True)
+class RevisionedKey:
+    """One key of a revisioned key space (etcd: mod_revision). The result of a write is its revision, that of a read is
+    (value, revision), or None if the key does not exist. Compare-and-set compares revisions: its value is (expected
+    revision, new value) with 0 for "does not exist", its result the new revision or False.
+
+    The state is (value, revision, exact): after a write of unknown outcome the revision is only a lower bound."""
+
+    def initial(self) -> State:
+        return (None, 0, True)
+
+    def step(self, state: State, operation: Operation) -> tuple[bool, State]:
+        assert isinstance(state, tuple)
+        if operation.kind == "read":
+            return self._read(state, operation)
+        if operation.kind == "write":
+            return self._put(state, operation, operation.value)
+        if operation.kind != "cas":
+            return False, state
+        expected, new = operation.value
+        if operation.outcome == "ok" and operation.result is False:
+            return not (state[2] and state[1] == expected), state
+        if not self._may_be(state, expected):
+            return operation.outcome != "ok", state
+        return self._put(state, operation, new)
+
+    def _read(self, state: tuple[Any, ...], operation: Operation) -> tuple[bool, State]:
+        if operation.outcome != "ok":
+            return True, state
+        if operation.result is None:
+            return state == (None, 0, True), state
+        value, revision = operation.result
+        if value == state[0] and self._may_be(state, revision):
+            return True, (value, revision, True)
+        return False, state
+
+    def _put(self, state: tuple[Any, ...], operation: Operation, value: Any) -> tuple[bool, State]:
+        if operation.outcome != "ok":
+            return True, (value, state[1] + 1, False)
+        revision: int = operation.result
+        later: bool = revision > state[1] or (not state[2] and revision == state[1])
+        return later, (value, revision, True)
+
+    @staticmethod
+    def _may_be(state: tuple[Any, ...], revision: int) -> bool:
+        return bool(state[1] == revision if state[2] else revision >= state[1])
+
+    def describe(self, state: State) -> str:
+        assert isinstance(state, tuple)
+        value, revision, exact = state
+        return f"{value!r} at revision {revision}{'' if exact else ' or later'}"
+
+    def passive(self, operation: Operation) -> bool:
+        return operation.kind != "write"
+
+    def hints(self, operations: Sequence[Operation]) -> SearchHints:
+        return no_hints(operations)
 
 
 @st.composite

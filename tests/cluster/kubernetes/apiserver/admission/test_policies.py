@@ -14,7 +14,6 @@ from cluster._kubernetes.apiserver.admission.cel import (
     compile_program,
 )
 from cluster._kubernetes.apiserver.admission.review import DELETE, UPDATE, Review
-from cluster._legacy.adapters.unused_kubernetes import to_cel_value
 from tests.cluster.kubernetes.apiserver.admission.stand import named, review_of, sources
 from tests.cluster.kubernetes.apiserver.cluster import config_map, deployment, pod
 
@@ -184,7 +183,7 @@ def test_what_decides_does_not_decide_about_itself() -> None:
 def test_steps_are_bounded() -> None:
     endless = "object.all(a, object.all(b, object.all(c, a + b + c >= 0)))"
     with pytest.raises(BudgetExceeded):
-        compile_program(endless).evaluate({"object": to_cel_value(list(range(100)))}, CostBudget(500))
+        compile_program(endless).evaluate({"object": list(range(100))}, CostBudget(500))
     costly = policy({"expression": "variables.l.all(a, variables.l.all(b, variables.l.all(c, a == a)))"})
     costly["spec"]["variables"] = [{"name": "l", "expression": str(list(range(60)))}]
     assert judged(review_of(deployment("d")), costly, binding()) == policies.OVER_BUDGET
@@ -215,7 +214,7 @@ VALUES = (
 
 @pytest.mark.parametrize(("expression", "value"), VALUES)
 def test_expressions(expression: str, value: Any) -> None:
-    found = compile_program(expression).evaluate({"object": to_cel_value({"a": 1})}, CostBudget())
+    found = compile_program(expression).evaluate({"object": {"a": 1}}, CostBudget())
     assert found == value
     assert type(found) is type(value)
 
@@ -226,7 +225,7 @@ def test_expressions(expression: str, value: Any) -> None:
 )
 def test_expressions_without_a_value(expression: str, told: str) -> None:
     with pytest.raises(CelError) as caught:
-        compile_program(expression).evaluate({"object": to_cel_value({"a": 1})}, CostBudget())
+        compile_program(expression).evaluate({"object": {"a": 1}}, CostBudget())
     assert told in str(caught.value)
 
 

@@ -16,7 +16,6 @@ from cluster._kubernetes.apiserver.auth.tokens import (
     validate_claims,
 )
 from cluster._kubernetes.pki.token_keys import TokenKeys, UnverifiableToken, new_signing_key
-from cluster._legacy.adapters.unused_kubernetes import legacy_claims
 from tests.cluster.kubernetes.apiserver.auth.sources import Objects
 
 Object = dict[str, Any]
@@ -79,7 +78,14 @@ def test_when_a_token_is_not_good(given: Object, objects: tuple[Object, ...], la
 
 
 def test_a_secrets_token_is_good_until_the_secret_goes() -> None:
-    claims = legacy_claims(ACCOUNT, SECRET)
+    claims = {
+        "iss": "kubernetes/serviceaccount",
+        "kubernetes.io/serviceaccount/namespace": "ci",
+        "kubernetes.io/serviceaccount/secret.name": SECRET["metadata"]["name"],
+        "kubernetes.io/serviceaccount/service-account.name": "bot",
+        "kubernetes.io/serviceaccount/service-account.uid": ACCOUNT["metadata"]["uid"],
+        "sub": "system:serviceaccount:ci:bot",
+    }
     assert validate_claims(claims, ISSUER, (ISSUER,), there().find, NOW + 1e9).name == "system:serviceaccount:ci:bot"
     with pytest.raises(InvalidToken, match="its Secret is gone"):
         validate_claims(claims, ISSUER, (ISSUER,), there(ACCOUNT).find, NOW)

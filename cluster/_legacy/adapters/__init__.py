@@ -1,1 +1,0 @@
-"""Adapters that do what names of earlier releases did. `names` imports one when a program asks for its name."""
