@@ -14,7 +14,7 @@ from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
 from cluster._experiments.why.answer import Answer, Reaction
 from cluster._experiments.why.explainer import Explainer
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.explanation.why import evidence_in_folder
 
 MINUTES = 10.0
@@ -49,7 +49,7 @@ def _busy_loops(number: int, seconds: float) -> Iterator[None]:
 
 def _collect_changes(changes: dict[Reaction, Answer], since: float) -> None:
     """Adds each new leader and each lost node that `changes` does not have yet, with the answer of `why`."""
-    explainer = Explainer(evidence_in_folder(Session(NAME).folder))
+    explainer = Explainer(evidence_in_folder(RunningCluster.named(NAME).folder))
     for reaction in explainer.reactions():
         if reaction.kind != "replaced pod" and reaction.time >= since and reaction not in changes:
             changes[reaction] = explainer.explain(reaction.subject, at=reaction.time)

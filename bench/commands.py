@@ -12,7 +12,7 @@ from pathlib import Path
 from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, row
 from cluster._base.errors import UsageError
-from cluster._library.connection import session
+from cluster._library.connection import cluster_folder
 
 _COMMANDS = ("get pods", "status", "isolate worker-0")
 _SCENARIO = "master-lost"
@@ -32,7 +32,14 @@ def run(options: Options) -> list[Row]:
         launch("apply", "-f", str(LAUNCH.parent / "scenarios/manifests/deployment-nginx.yaml"))
         launch("rollout", "status", "deployment/nginx")
         with tempfile.TemporaryDirectory() as folder:
-            asked = ["--kubeconfig", str(session.folder(NAME) / "kubeconfig"), "--cache-dir", folder, "get", "pods"]
+            asked = [
+                "--kubeconfig",
+                str(cluster_folder.folder(NAME) / "kubeconfig"),
+                "--cache-dir",
+                folder,
+                "get",
+                "pods",
+            ]
             if kubectl:
                 _milliseconds([kubectl, *asked])  # it keeps the API's list of kinds for its later calls
             for _ in range(rounds):

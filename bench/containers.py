@@ -26,7 +26,8 @@ from cluster._base.errors import UsageError
 from cluster._containers.images.load import load
 from cluster._containers.images.registry import REGISTRY, Registry
 from cluster._kubernetes.api import views
-from cluster._library.connection.session import Session, folder
+from cluster._library.connection.cluster_folder import folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.interface import eventually
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns import support as private
@@ -105,8 +106,8 @@ async def _many_pods(layer: Path, rounds: int, network: str) -> list[Row]:
     template = {"metadata": {"labels": {"app": "many"}}, "spec": _pod(("sleep", "3600"))}
     spec = {"replicas": _PODS, "selector": {"matchLabels": {"app": "many"}}, "template": template}
     metadata = {"name": "many", "namespace": "default"}
-    async with Session(NAME) as session:
-        client = await session.client()
+    async with RunningCluster.named(NAME) as running:
+        client = await running.client()
 
         async def ready() -> bool:
             status = (await client.get("Deployment", "many", "default")).get("status") or {}
@@ -143,8 +144,8 @@ def _listens(ip: str) -> bool:
 
 async def _deploy_redis() -> tuple[str, str]:
     """Returns the address of the Service, and one that is free for a server outside of any pod."""
-    async with Session(NAME) as session:
-        client = await session.client()
+    async with RunningCluster.named(NAME) as running:
+        client = await running.client()
         pods = {"client": _pod(("sleep", "3600"), nodeName="worker-0"), "redis": _pod(_SERVER, nodeName="worker-1")}
         for name, spec in pods.items():
             metadata = {"name": name, "namespace": "default", "labels": {"app": name}}
@@ -156,11 +157,11 @@ async def _deploy_redis() -> tuple[str, str]:
         async def ready() -> bool:
             nonlocal pod_ip
             pod_ip = views.pod_ip(await client.get("Pod", "redis", "default"))
-            serves = bool(pod_ip) and await answers(session, ip, _PORT)
+            serves = bool(pod_ip) and await answers(running, ip, _PORT)
             return serves and views.pod_ready(await client.get("Pod", "client", "default"))
 
         await eventually(ready, within=90, every=0.1)
-        return ip, machine_ip(session.spec.subnet, "worker-1")
+        return ip, machine_ip(running.spec.subnet, "worker-1")
 
 
 @contextmanager

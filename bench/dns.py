@@ -16,7 +16,7 @@ from bench.boot import LAUNCH
 from bench.processes import cpu
 from bench.rows import Options, Row, row
 from cluster._base.addresses import DNS_PORT, dns_ip
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._world.proc.layout import Layout
 from nodes._network.ports import local_port
 from nodes._runtime.runtime_client import RuntimeClient

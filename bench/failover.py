@@ -9,27 +9,27 @@ from bench.rows import Options, Row, row
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.cap.experiment import find_leader
 from cluster._kubernetes.topology import members
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from store.client.client import StoreClient
 
 
-async def _trial(session: Session, store: StoreClient, number: int) -> float:
+async def _trial(running: RunningCluster, store: StoreClient, number: int) -> float:
     """Milliseconds from the kill to the acknowledgement of a write that was sent after it."""
-    found = await find_leader(store, members(session.spec))
+    found = await find_leader(store, members(running.spec))
     assert found is not None, "the store has no leader"
     leader = found.name
     await store.put(b"/bench/failover", b"before")
     began = time.monotonic()
-    await session.world.crash(leader)
+    await running.world.crash(leader)
     took = await first_write(lambda n: store.put(b"/bench/failover", b"%d/%d" % (number, n), timeout=2.0), began)
-    await session.world.restart(leader)
-    await _caught_up(session, store)
+    await running.world.restart(leader)
+    await _caught_up(running, store)
     return took
 
 
-async def _caught_up(session: Session, store: StoreClient) -> None:
+async def _caught_up(running: RunningCluster, store: StoreClient) -> None:
     """Until every member has what the leader has."""
-    names = members(session.spec)
+    names = members(running.spec)
     for _ in range(400):
         try:
             revision = await store.revision()
@@ -41,10 +41,10 @@ async def _caught_up(session: Session, store: StoreClient) -> None:
 
 
 async def _measure(trials: int) -> list[float]:
-    async with Session(NAME) as session:
-        store = StoreClient(await session.rpc(), members(session.spec))
-        await _caught_up(session, store)  # also connects, which takes longer than `find_leader` waits
-        return [await _trial(session, store, i) for i in range(trials)]
+    async with RunningCluster.named(NAME) as running:
+        store = StoreClient(await running.rpc(), members(running.spec))
+        await _caught_up(running, store)  # also connects, which takes longer than `find_leader` waits
+        return [await _trial(running, store, i) for i in range(trials)]
 
 
 def run(options: Options) -> list[Row]:

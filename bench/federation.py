@@ -62,7 +62,7 @@ async def _use() -> tuple[float, list[float]]:
         members = [federation[name] for name in federation.members]
         for member in (member for member in members if member.spec.dns):
             await member.wait("deployment kube-system/kube-dns is rolled out")
-        root = (await world.hub.session.world.call("ping"))["fork_server"]
+        root = (await world.hub.world.call("ping"))["fork_server"]
         used, took = memory([root, *descendants(root)]), []
         await federation.hub.apply(POLICY)
         for revision in range(CHANGES + 1):

@@ -5,23 +5,24 @@ import time
 
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
-from cluster._library.connection.session import Session, folder
+from cluster._library.connection.cluster_folder import folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.faults import Partition
 from cluster._world.journal import DELIVER, read
 
 
 async def _measure(rounds: int) -> tuple[list[float], list[float], list[tuple[float, float]]]:
     cut, healed, spans = [], [], []
-    async with Session(NAME) as session:
+    async with RunningCluster.named(NAME) as running:
         for _ in range(rounds):
             start = time.monotonic()
-            rule = await session.world.fault(Partition(src=("master-0",), dst=("master-1", "master-2")))
+            rule = await running.world.fault(Partition(src=("master-0",), dst=("master-1", "master-2")))
             cut.append((time.monotonic() - start) * 1000)
             since = time.time()
             await asyncio.sleep(0.5)
             until = time.time()
             start = time.monotonic()
-            await session.world.heal(rule)
+            await running.world.heal(rule)
             healed.append((time.monotonic() - start) * 1000)
             spans.append((since, until))
             await asyncio.sleep(0.5)

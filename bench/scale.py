@@ -29,7 +29,7 @@ from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
 from cluster._kubernetes.client.reflector import PROMPT
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 
 SMALL, SMALL_PODS = "3x3", 300
 """The cluster of a plain `up`, but for its simulated containers; only its pods are measured."""
@@ -66,9 +66,9 @@ def deployment(name: str, replicas: int) -> Object:
 class ScaleBench:
     """`components`: by pid."""
 
-    def __init__(self, session: Session, client: Client, components: dict[int, str], figures: Figures) -> None:
-        self._session = session
-        self._spec = session.spec
+    def __init__(self, running: RunningCluster, client: Client, components: dict[int, str], figures: Figures) -> None:
+        self._running = running
+        self._spec = running.spec
         self._client = client
         self._components = components
         self._figures = figures
@@ -134,7 +134,7 @@ class ScaleBench:
         informers.add("EndpointSlice").on_change(partial(feed, "EndpointSlice"))
         watching = asyncio.create_task(informers.run())
         try:
-            await self._session.world.poweroff(node)
+            await self._running.world.poweroff(node)
             await _until(over, f"the pod of {node} replaced")
         finally:
             watching.cancel()
@@ -163,7 +163,7 @@ class ScaleBench:
 
     def _terms(self) -> int:
         """By the logs: leaseTransitions does not count a Lease that its holder loses and takes again."""
-        folder = self._session.folder / "log"
+        folder = self._running.folder / "log"
         logs = (*folder.glob("controller-manager-*"), *folder.glob("scheduler-*"))
         return sum(log.read_bytes().count(b"became leader of") for log in logs)
 
@@ -195,11 +195,11 @@ async def _until(done: Callable[[], Awaitable[bool]], what: str, every: float = 
 
 
 async def _measure(booted: float, parts: list[str], figures: Figures) -> None:
-    async with Session(NAME) as session:
-        status = await session.world.status()
+    async with RunningCluster.named(NAME) as running:
+        status = await running.world.status()
         components = {h["pid"]: h.get("pack", name).rpartition("-")[0] for name, h in status["hosts"].items()}
         components |= {status["pid"]: "supervisor", status["fork_server"]: "supervisor"}
-        bench = ScaleBench(session, (await session.client()).with_timeout(60.0), components, figures)
+        bench = ScaleBench(running, (await running.client()).with_timeout(60.0), components, figures)
         bench.booted(booted)
         for part in parts:
             await getattr(bench, part)()

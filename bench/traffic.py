@@ -29,7 +29,8 @@ from bench.traffic_load import MESSAGE, PORT
 from cluster._base.addresses import machine_ip
 from cluster._base.quantiles import quantile
 from cluster._kubernetes.api import views
-from cluster._library.connection.session import Session, folder
+from cluster._library.connection.cluster_folder import folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.faults import Partition, to_data
 from cluster._world.interface import eventually
 from cluster._world.proc.layout import Layout
@@ -60,8 +61,8 @@ class Measurement:
 
 async def _deploy() -> tuple[str, str, str]:
     """Returns the address of the Service, and those that the two workers have on the machine's loopback."""
-    async with Session(NAME) as session:
-        client = await session.client()
+    async with RunningCluster.named(NAME) as running:
+        client = await running.client()
         for name, node in (("client", "worker-0"), ("server", "worker-1")):
             probe = {"tcpSocket": {"port": PORT}, "periodSeconds": 1, "failureThreshold": 60}
             container = {"name": name, "image": "python", "command": [*PROGRAM, "serve"], "startupProbe": probe}
@@ -73,15 +74,15 @@ async def _deploy() -> tuple[str, str, str]:
         ip = service["spec"]["clusterIP"]
 
         async def ready() -> bool:
-            return views.pod_ready(await client.get("Pod", "client", "default")) and await answers(session, ip, PORT)
+            return views.pod_ready(await client.get("Pod", "client", "default")) and await answers(running, ip, PORT)
 
         await eventually(ready, within=90, every=0.1)
-        return ip, machine_ip(session.spec.subnet, "worker-0"), machine_ip(session.spec.subnet, "worker-1")
+        return ip, machine_ip(running.spec.subnet, "worker-0"), machine_ip(running.spec.subnet, "worker-1")
 
 
-async def answers(session: Session, ip: str, port: int) -> bool:
+async def answers(running: RunningCluster, ip: str, port: int) -> bool:
     """Returns whether worker-0 reaches a server of the cluster."""
-    source, path = session.spec.addresses.client_ip("worker-0"), Layout.of(session.folder).network
+    source, path = running.spec.addresses.client_ip("worker-0"), Layout.of(running.folder).network
     try:
         async with asyncio.timeout(1.0):
             (await connect(ip, port, source, path)).close()

@@ -24,7 +24,7 @@ from cluster._base.errors import UsageError
 from cluster._base.quantiles import quantile
 from cluster._entrances.ui.history import SECONDS, History, embedded
 from cluster._entrances.ui.picture import Picture
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import call_blocking
 from cluster._world.proc.supervisor.os_process import descendants

@@ -18,7 +18,8 @@ from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, row
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api import views
-from cluster._library.connection.session import Session, folder
+from cluster._library.connection.cluster_folder import folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.interface import eventually
 from cluster._world.proc.volumes.servers import unavailable
 
@@ -107,8 +108,8 @@ async def _deploy() -> None:
     container = {"name": "main", "image": "capstan-bench:absent", "command": ["sleep", "86400"], "volumeMounts": mounts}
     # PostgreSQL refuses root, and wants a user that has a name.
     spec = {"containers": [container], "volumes": volumes, "securityContext": {"runAsUser": 65534}}
-    async with Session(NAME) as session:
-        client = await session.client()
+    async with RunningCluster.named(NAME) as running:
+        client = await running.client()
         metadata = {"name": _POD, "namespace": "default"}
         await client.create({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
 

@@ -15,7 +15,7 @@ from bench.rows import Options, Row, missing, row
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 
 SET_PODS = 100
 JOB_PODS = 500
@@ -162,8 +162,8 @@ PARTS = {
 async def _measure(options: Options) -> list[Row]:
     pids = [host["pid"] for host in json.loads(launch("status", "-o", "json"))["hosts"]]
     failures: list[Row] = []
-    async with Session(NAME) as session:
-        bench = WorkloadBench(await session.client(), pids)
+    async with RunningCluster.named(NAME) as running:
+        bench = WorkloadBench(await running.client(), pids)
         before = bench.memory()
         for _ in range(options.times(3)):
             for name in options.only or PARTS:

@@ -19,7 +19,7 @@ from cluster._entrances.gym import state as gym
 from cluster._entrances.gym.round import Round
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.crash_states import bundle
-from cluster._library.connection.session import load_spec, save_spec
+from cluster._library.connection.cluster_folder import load_spec, save_spec
 from cluster._library.doctor.examine import examine
 from cluster._library.lifecycle import boot
 from cluster._library.storage import backup

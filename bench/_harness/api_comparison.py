@@ -24,7 +24,7 @@ from bench.processes import cpu
 from bench.rows import Row, against, missing
 from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.errors import UsageError
-from cluster._library.connection import session
+from cluster._library.connection import cluster_folder
 from cluster._library.lifecycle.certificates import ADMIN, PKI
 
 LIGHT, GO, COMPONENT = CLIENTS = ("light", "go", "component")
@@ -90,10 +90,10 @@ def compare(folder: Path, rounds: int, clients: Sequence[str] = CLIENTS) -> list
 def capstan() -> Iterator[Side]:
     try:
         launch("up", *UP)
-        where = session.folder(NAME)
+        where = cluster_folder.folder(NAME)
         hosts = json.loads(launch("status", "-o", "json"))["hosts"]
         files = [str(where / PKI / name) for name in ("ca.crt", f"{ADMIN}.crt", f"{ADMIN}.key")]
-        place = ServerAddress(machine_ip(session.load_spec(where).subnet, BALANCER), API_PORT, *files)
+        place = ServerAddress(machine_ip(cluster_folder.load_spec(where).subnet, BALANCER), API_PORT, *files)
         yield Side(place, {host["pid"]: host["name"].removesuffix("-0") for host in hosts})
     except subprocess.CalledProcessError as error:
         raise UsageError(error.stderr.strip(), place="bench api", status=1) from None

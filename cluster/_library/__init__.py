@@ -2,7 +2,7 @@
 
 spec            the options of `up`, and the spec that follows from them
 lifecycle       starts and stops a cluster, makes its keys, and knows where clusters are
-connection      a cluster that is up: `Session` reaches its world, and `RunningCluster` is the one object for it
+connection      a cluster that is up: `RunningCluster` is the one object for it
 simulation      a simulated cluster that stays up: its process, its clients and the control of its time
 injection       lists, carries out and ends the faults on such a cluster
 objects         reads manifests and applies them, as kubectl does

@@ -50,7 +50,7 @@ class HostStatus:
 
 
 class World(Protocol):
-    """Implemented by `cluster._world.sim.SimWorld` and `cluster._world.proc.world.ProcWorld`.
+    """Implemented by `cluster._world.sim.SimWorld` and `cluster._world.proc.remote_world.RemoteWorld`.
 
     Both keep the same record of the faults in force. `cluster._world.held_faults` says what the methods that bring a
     host back do when they are called for a named fault."""

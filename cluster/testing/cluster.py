@@ -14,13 +14,13 @@ from cluster._entrances.testing.baseline import Baseline
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.connection.loops import ThreadLoop
 from cluster._library.connection.running_cluster import TIMEOUT, RunningCluster, plan_boot
-from cluster._library.connection.session import folder
 from cluster._library.lifecycle.keeper import Keeper
 from cluster._library.objects.access import Given
 from cluster._library.spec import options
-from cluster._world.proc.world import ProcWorld
+from cluster._world.proc.remote_world import RemoteWorld
 
 CAPSTAN = (sys.executable, str(Path(__file__).resolve().parents[2] / "launch.py"))
 DEFAULTS = ("--masters", "1", "--workers", "2", "--runtime", "simulated")
@@ -29,7 +29,7 @@ DEFAULTS = ("--masters", "1", "--workers", "2", "--runtime", "simulated")
 class Cluster(blocking.Cluster):
     """A cluster that is up during a `with` block, in `directory`. `options` are the words that follow `up`."""
 
-    world: ProcWorld
+    world: RemoteWorld
     client: Client
 
     def __init__(self, directory: Path, options: Sequence[str] = ()) -> None:
@@ -55,7 +55,7 @@ class Cluster(blocking.Cluster):
         keeper = Keeper(self.folder, self.folder)
         self._running = cluster = await RunningCluster.start(self.folder, keeper, lambda where: plan_boot(where, flags))
         try:
-            self.world, self.client = cluster.session.world, await cluster.context.client()
+            self.world, self.client = cluster.world, await cluster.context.client()
             self._baseline = Baseline(self.client)
             await self._baseline.take()
         except BaseException:

@@ -8,8 +8,8 @@ import pytest
 import capstan
 from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._entrances.cli.main import main
+from cluster._library.connection.cluster_folder import folder, load_members, load_spec, save_spec, suggest
 from cluster._library.connection.loops import VirtualLoop
-from cluster._library.connection.session import folder, load_members, load_spec, save_spec, suggest
 from cluster._library.doctor.running import stopped_hosts
 from cluster._library.federation import processes, request
 from cluster._library.federation.status import describe

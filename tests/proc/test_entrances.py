@@ -16,7 +16,7 @@ from cluster._experiments.execution.injector import Injector, undo
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.topology import members, workers
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster.testing.cluster import Cluster
 from tests.proc.harness import PATIENCE, Shell, until
 from tests.subnets import SUBNET
@@ -96,7 +96,7 @@ class Rig:
 
     def gym_injects(self, entry):
         async def inject():
-            return await Injector(gym.context_of(self.cluster._running.session, 0)).inject(entry)
+            return await Injector(gym.context_of(self.cluster._running, 0)).inject(entry)
 
         return self.cluster.run(inject())
 
@@ -383,7 +383,7 @@ def test_the_alarm_is_the_same_through_every_entrance(rig):
 
     def raised():
         async def ask():
-            return await (await gym.context_of(rig.cluster._running.session, 0).store()).alarm()
+            return await (await gym.context_of(rig.cluster._running, 0).store()).alarm()
 
         return bool(rig.cluster.run(ask()))
 

@@ -7,7 +7,7 @@ import pytest
 
 import capstan
 from cluster._base.addresses import dns_ip
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import seccomp
 from tests.kubectl.kubectl import Kubectl

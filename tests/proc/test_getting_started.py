@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.proc.launch import down
 from tests.proc.harness import PATIENCE, running, until
 from tests.proc.transcripts import Step, clone_in, in_world, steps_of
@@ -111,5 +111,5 @@ def test_a_write_right_after_a_cut_goes_to_the_majority(tmp_path):
 
 
 async def first_apiserver(directory):
-    async with Session("dev", directory) as session:
-        return (await session.client()).server
+    async with RunningCluster.at(directory / ".capstan" / "dev") as connected:
+        return (await connected.client()).server

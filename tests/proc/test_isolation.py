@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from cluster._base.address_plan import PRIVATE
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.spec.runtime_choice import why_unguarded
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.sandbox import support

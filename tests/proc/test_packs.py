@@ -11,7 +11,7 @@ import pytest
 from bench.scale import deployment
 from cluster._base.errors import StatusError
 from cluster._entrances.cli.main import main
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, KillAfter, Loss, Partition, Reorder
 from cluster._world.interface import Spec, eventually
 from cluster._world.proc.journal import read_one
@@ -153,8 +153,8 @@ async def test_new_kubelets_wait_until_earlier_ones_have_registered(world, rpc):
 
 def test_proxies_share_a_watch_and_meet_faults_alone(tmp_path, monkeypatch, capsys):
     async def scenario():
-        async with Session("packed") as session:
-            world, client = session.world, (await session.client()).with_timeout(LONG)
+        async with RunningCluster.named("packed") as running:
+            world, client = running.world, (await running.client()).with_timeout(LONG)
 
             def knows(proxy, service="web"):
                 notes = [r[5] for r in read_one(world.layout.journal(proxy, 1)) if r[4] == "endpoints"]

@@ -8,7 +8,7 @@ import pytest
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario.reader import read
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from tests.proc.harness import Shell
 from tests.subnets import free_subnet
 
@@ -22,8 +22,8 @@ def among_members(records):
 
 
 async def journal_of(home):
-    async with Session.at(home, time="looks") as session:
-        return list(await session.world.journal())
+    async with RunningCluster.at(home, time="looks") as running:
+        return list(await running.world.journal())
 
 
 @pytest.mark.parametrize(

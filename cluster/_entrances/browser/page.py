@@ -26,7 +26,7 @@ from cluster._entrances.ui.history import State, encode
 from cluster._entrances.ui.operations import Body
 from cluster._entrances.ui.stream import send_changes
 from cluster._experiments.scenario.parse_context import SHIPPED
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.simulation.control import TimeControl
 from cluster._library.simulation.server.in_process import SEATS
 from cluster._world.in_process import IN_PROCESS
@@ -167,8 +167,8 @@ class Page:
         return result
 
     async def _save_scenario(self) -> dict[str, Any]:
-        async with Session.at(self.player.layout.root, observer=True, time="real") as session:
-            text = await TimeControl(session).scenario("my-scenario")
+        async with RunningCluster.at(self.player.layout.root, observer=True, time="real") as running:
+            text = await TimeControl(running).scenario("my-scenario")
         download = {"name": "my-scenario.yaml", "text": text}
         return {"text": "saved", "command": "capstan run my-scenario.yaml", "download": download}
 

@@ -25,7 +25,8 @@ from cluster._base.name_ranges import listed
 from cluster._entrances.browser import lessons, prompt
 from cluster._entrances.browser.moments import CLICK, COMMAND, FILE, Input, Moment
 from cluster._entrances.ui.operations import Body, Operations
-from cluster._library.connection.session import Session, save_spec
+from cluster._library.connection.cluster_folder import save_spec
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.lifecycle.boot import start_simulated_hosts
 from cluster._library.simulation import playing
 from cluster._library.simulation.files import OTHER_OUTCOME
@@ -162,11 +163,11 @@ class Player:
 
     async def _boot(self) -> None:
         try:
-            async with Session.at(self.layout.root) as session:
+            async with RunningCluster.at(self.layout.root) as running:
                 if self.lesson is None:
-                    await start_simulated_hosts(session, store_trace=_LOG_NOTES)
+                    await start_simulated_hosts(running, store_trace=_LOG_NOTES)
                 else:
-                    await playing.begin(session, self.lesson)
+                    await playing.begin(running, self.lesson)
         except UsageError as error:
             self.boot_error = error
 
@@ -174,8 +175,8 @@ class Player:
         """The page watches meanwhile, since a cluster that stands still answers no question."""
         await self.server.reach(self.now)
         self.server.release()
-        async with Session.at(self.layout.root, observer=True, time="real") as session:
-            await playing.reach_first_stop(session, lesson)
+        async with RunningCluster.at(self.layout.root, observer=True, time="real") as running:
+            await playing.reach_first_stop(running, lesson)
         self.began = self.now
 
     def mistakes(self) -> list[str]:

@@ -19,7 +19,7 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import begins_with, require_new, require_room
 from cluster._base.program import program
-from cluster._base.state_folder import CAP, make_output_folder
+from cluster._base.state_folder import CAP, STATE, make_output_folder
 from cluster._entrances.cli import cap_files
 from cluster._entrances.cli import output as out
 from cluster._experiments.campaign.seeds import parse as parse_seeds
@@ -41,7 +41,8 @@ from cluster._experiments.report.cap.text import (
     outcome_lines,
 )
 from cluster._kubernetes.topology import ENGINE_MODULES, members, store_machines
-from cluster._library.connection.session import CLIENT_MACHINE, STATE, Session, folder, load_spec
+from cluster._library.connection.cluster_folder import folder, load_spec
+from cluster._library.connection.running_cluster import CLIENT_MACHINE, RunningCluster
 from cluster._library.lifecycle.boot import temporary_processes
 from cluster._library.simulation.noting import noted_change
 from cluster._library.spec.option_names import cluster_option
@@ -401,21 +402,21 @@ def _compare_engines(given: dict[str, Any], lengths: Sequence[float], pause: flo
 
 
 async def _on_running(cluster: str, seconds: float, pause: float) -> CapReport:
-    async with Session(cluster) as session:
-        names = members(session.spec)
+    async with RunningCluster.named(cluster) as running:
+        names = members(running.spec)
         if len(names) < 3:
             text = f"a partition of {counted(len(names), 'member')} shows nothing"
             raise UsageError(text, place="cap", remedy="a cluster with 3 masters")
-        spec = session.spec
+        spec = running.spec
         if spec.etcd is not None:
             machines = etcd_machines(names, spec.etcd)
         else:
-            hosts = {h["name"]: h["machine"] for h in (await session.world.status())["hosts"].values()}
+            hosts = {h["name"]: h["machine"] for h in (await running.world.status())["hosts"].values()}
             machines = {m: hosts[m] for m in names}
         keepalive = spec.timing.watch_keepalive
-        setup = CapSetup(names, machines, seconds, pause, keepalive=keepalive, engine=spec.engine, etcd=session.etcd)
-        with noted_change(session.world, "cap, with its partition of the store", None, ()):
-            return await run_cap(session.world, setup)
+        setup = CapSetup(names, machines, seconds, pause, keepalive=keepalive, engine=spec.engine, etcd=running.etcd)
+        with noted_change(running.world, "cap, with its partition of the store", None, ()):
+            return await run_cap(running.world, setup)
 
 
 def _print_running(report: CapReport, output: str) -> int:

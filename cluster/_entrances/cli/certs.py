@@ -9,7 +9,7 @@ import click
 from cluster._base.errors import UsageError
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
-from cluster._library.connection.session import folder, load_spec
+from cluster._library.connection.cluster_folder import folder, load_spec
 from cluster._library.lifecycle.certificates import DAYS, PKI, certificate_requests, write_kubeconfig
 from cluster._library.simulation.files import refuse_simulated
 from cluster._library.spec.option_names import renamed

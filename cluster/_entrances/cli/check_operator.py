@@ -11,7 +11,7 @@ import click
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
-from cluster._base.state_folder import IMAGES, RUNS, guard
+from cluster._base.state_folder import IMAGES, RUNS, STATE, guard
 from cluster._base.state_search import find_images
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
@@ -23,7 +23,6 @@ from cluster._entrances.testing.stale_cache.trial import Options
 from cluster._experiments.checkers.checker import CheckResult
 from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.report.verdict import to_data
-from cluster._library.connection.session import STATE
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.objects.access import read_objects
 from cluster._library.private_files import kept_private

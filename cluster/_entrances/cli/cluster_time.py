@@ -15,7 +15,8 @@ from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.typed_line import StartsByDefault
-from cluster._library.connection.session import Session, folder
+from cluster._library.connection.cluster_folder import folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.notices import notice
 from cluster._library.simulation import progress
 from cluster._library.simulation.actions import log_lines
@@ -45,8 +46,8 @@ def time_command() -> None:
 
 @asynccontextmanager
 async def _control(cluster: str) -> AsyncIterator[TimeControl]:
-    async with Session(cluster, observer=True, time="real") as session:
-        yield TimeControl(session)
+    async with RunningCluster.named(cluster, observer=True, time="real") as running:
+        yield TimeControl(running)
 
 
 def _print(cluster: str, state: TimeState, output: str, more: str = "") -> int:
@@ -128,9 +129,9 @@ async def until_command(condition: tuple[str, ...], within: str, cluster: str, o
     from cluster._library.connection.running_cluster import run_until  # a slow import that a step does without
 
     limit = parse_duration(within, place="--within")
-    async with Session(cluster, observer=True, time="real") as session:
-        control = TimeControl(session)
-        await run_until(session, " ".join(condition), limit)
+    async with RunningCluster.named(cluster, observer=True, time="real") as running:
+        control = TimeControl(running)
+        await run_until(running, " ".join(condition), limit)
         return _print(cluster, await control.state(), output)
 
 
@@ -143,8 +144,8 @@ async def choices_command(follow: int | None, cluster: str, output: str) -> int:
     from cluster._entrances.cli import choices_text  # slow imports that a step does without
     from cluster._library.simulation.choosing import Choosing
 
-    async with Session(cluster, observer=True, time="real") as session:
-        found = await Choosing(session).prospect(follow or 0)
+    async with RunningCluster.named(cluster, observer=True, time="real") as running:
+        found = await Choosing(running).prospect(follow or 0)
     if output == "json":
         print(out.to_json(found))
     else:
@@ -167,8 +168,8 @@ async def choose_command(choice: tuple[str, ...], cluster: str, output: str) -> 
     A stopped cluster then moves by up to 3 ms while its hosts react, but no other message arrives."""
     from cluster._library.simulation.choosing import Choosing  # a slow import that a step does without
 
-    async with Session(cluster, observer=True, time="real") as session:
-        return _print(cluster, await Choosing(session).choose(" ".join(choice)), output)
+    async with RunningCluster.named(cluster, observer=True, time="real") as running:
+        return _print(cluster, await Choosing(running).choose(" ".join(choice)), output)
 
 
 @time_command.command("back")

@@ -1,6 +1,6 @@
 """The command `ls`, which lists the clusters of this account, in whatever folder they are."""
 
-__lazy_modules__ = ["cluster._library.connection.session"]
+__lazy_modules__ = ["cluster._library.connection.cluster_folder"]
 
 import sys
 from dataclasses import asdict, dataclass
@@ -13,7 +13,7 @@ from cluster._base.program import cluster_command, command_line
 from cluster._base.state_search import STATE, visible_clusters
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.numbers import counted
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.lifecycle.whereabouts import remembered, running_clusters
 from cluster._world.proc.layout import Layout
 

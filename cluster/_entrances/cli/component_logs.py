@@ -7,8 +7,8 @@ from collections import deque
 from collections.abc import Mapping
 from typing import Any
 
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.connection.component_logs import ComponentLog
-from cluster._library.connection.session import folder
 from cluster._library.messages.gym_rules import refuse_supervisor_in_gym
 from cluster._library.simulation.files import simulated_time
 from cluster._world.proc.layout import Layout

@@ -21,7 +21,7 @@ from cluster._entrances.cli.kubectl.top import top_command
 from cluster._kubernetes.api.meta import Object, name_of, uid_of
 from cluster._kubernetes.api.printers import format_age
 from cluster._kubernetes.client.client import Client
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.pods import kubelet_of
 
 NAMESPACE = "default"
@@ -35,12 +35,12 @@ REST_IS_THE_COMMAND = {"allow_interspersed_args": False}
 cluster_option = click.option("--cluster", default="dev", show_default=True, help="Name of the cluster.")
 
 
-def in_session(function: Callable[..., Coroutine[Any, Any, int | None]]) -> Callable[..., int]:
-    """As `session.command`, but --name is left for the container."""
+def in_cluster(function: Callable[..., Coroutine[Any, Any, int | None]]) -> Callable[..., int]:
+    """As `command`, but --name is left for the container."""
 
     async def run(cluster: str, options: dict[str, Any]) -> int:
-        async with Session(cluster) as session:
-            return await function(session, **options) or 0
+        async with RunningCluster.named(cluster) as running:
+            return await function(running, **options) or 0
 
     @cluster_option
     @wraps(function)
@@ -65,8 +65,8 @@ def container_command() -> None:
 @click.option("--dry-run", is_flag=True, help="Only print the manifests.")
 @click.argument("image")
 @click.argument("args", nargs=-1, type=click.UNPROCESSED)
-@in_session
-async def run_command(session: Session, **flags: Any) -> int:
+@in_cluster
+async def run_command(running: RunningCluster, **flags: Any) -> int:
     """Run an image as a pod, print its output, and end with its exit status."""
     if flags["remove"] and (flags["detach"] or flags["restart"] != "no"):
         raise UsageError("not with -d or --restart", place="--rm", remedy="`container rm NAME` afterwards")
@@ -74,10 +74,10 @@ async def run_command(session: Session, **flags: Any) -> int:
     if flags["dry_run"]:
         print("---\n".join(map(out.to_yaml, (pod, *services))), end="")
         return 0
-    if session.spec.federation is not None:
-        members = ", ".join(session.spec.federation.members)
+    if running.spec.federation is not None:
+        members = ", ".join(running.spec.federation.members)
         raise UsageError("the hub runs no pods", remedy=f"--cluster with one of its members: {members}")
-    client = await session.client()
+    client = await running.client()
     pod, keep = await client.create(pod), False
     try:
         for service in services:
@@ -89,7 +89,7 @@ async def run_command(session: Session, **flags: Any) -> int:
         if flags["detach"]:
             print(name_of(pod))
             return 0
-        await _follow(session, pod)
+        await _follow(running, pod)
         return int(_ending(await _wait(client, name_of(pod), lambda pod: bool(_ending(pod))))["exitCode"])
     finally:
         if not keep:
@@ -152,9 +152,9 @@ async def _wait(client: Client, name: str, holds: Callable[[Object], bool]) -> O
     return pod
 
 
-async def _follow(session: Session, pod: Object) -> None:
+async def _follow(running: RunningCluster, pod: Object) -> None:
     body = {"namespace": NAMESPACE, "pod": name_of(pod), "container": "main", "follow": True}
-    async with (await session.rpc()).stream(kubelet_of(pod), "kubelet.logs", body) as chunks:
+    async with (await running.rpc()).stream(kubelet_of(pod), "kubelet.logs", body) as chunks:
         async for chunk in chunks:
             sys.stdout.buffer.write(chunk)
             sys.stdout.buffer.flush()
@@ -175,10 +175,10 @@ async def _remove(client: Client, pod: Object) -> None:
 
 @container_command.command("ps")
 @click.option("-a", "--all", "everything", is_flag=True, help="Also list those that do not run.")
-@in_session
-async def ps_command(session: Session, everything: bool) -> None:
+@in_cluster
+async def ps_command(running: RunningCluster, everything: bool) -> None:
     """List containers."""
-    client = await session.client()
+    client = await running.client()
     services = (await client.list("Service", NAMESPACE))["items"]
     rows = []
     for pod in (await client.list("Pod", NAMESPACE))["items"]:
@@ -188,7 +188,7 @@ async def ps_command(session: Session, everything: bool) -> None:
                 [
                     name_of(pod),
                     spec["containers"][0]["image"],
-                    _status(pod, session.world.wall_time()),
+                    _status(pod, running.world.wall_time()),
                     spec.get("nodeName", ""),
                     ports,
                 ]
@@ -217,10 +217,10 @@ def _ports(pod: Object, services: list[Object]) -> list[str]:
 
 @container_command.command("port")
 @click.argument("name")
-@in_session
-async def port_command(session: Session, name: str) -> None:
+@in_cluster
+async def port_command(running: RunningCluster, name: str) -> None:
     """Show the addresses at which Services publish a container."""
-    client = await session.client()
+    client = await running.client()
     for line in _ports(await client.get("Pod", name, NAMESPACE), (await client.list("Service", NAMESPACE))["items"]):
         print(line)
 
@@ -228,10 +228,10 @@ async def port_command(session: Session, name: str) -> None:
 @container_command.command("rm")
 @click.option("-f", "--force", is_flag=True, help="Remove a container even if it runs.")
 @click.argument("names", nargs=-1, required=True)
-@in_session
-async def rm_command(session: Session, names: tuple[str, ...], force: bool) -> None:
+@in_cluster
+async def rm_command(running: RunningCluster, names: tuple[str, ...], force: bool) -> None:
     """Remove containers."""
-    client = await session.client()
+    client = await running.client()
     pods = [await client.get("Pod", name, NAMESPACE) for name in names]
     for pod in pods:
         if "running" in _state(pod) and not force:

@@ -32,8 +32,8 @@ from cluster._experiments.scenario.model import ClusterShape, Target
 from cluster._experiments.scenario.pod_query import split
 from cluster._experiments.scenario.target import names_pods, parse, parse_groups
 from cluster._kubernetes.api.shutdown_settings import shutdown_periods
+from cluster._library.connection.cluster_folder import hides_faults, suggest
 from cluster._library.connection.running_cluster import RunningCluster, opened
-from cluster._library.connection.session import Session, hides_faults, suggest
 from cluster._library.injection import faults
 from cluster._library.injection.fault_list import Row, current_status, spec_of
 from cluster._library.lifecycle.startup import wait_started
@@ -131,12 +131,12 @@ class HostCommand:
             of_pods = [] if self.power else [target for target in targets if names_pods((target,))]
             if containers and not of_pods:
                 raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
-            hosts = await running.session.world.call("hosts")
+            hosts = await running.world.call("hosts")
             found = [await self._resolve(running, t, hosts) for t in targets if t not in of_pods]
             notes = {name: text for names, text in found for name in names}
             _warn_of_abrupt_ends(running, fields, list(notes), hosts)
             if lasting and found:
-                await faults.check_can_expire(running.session.world)
+                await faults.check_can_expire(running.world)
             if of_pods:
                 await self._act_on_pods(
                     running, of_pods, {**more, **({"containers": containers} if containers else {})}
@@ -166,7 +166,7 @@ class HostCommand:
                 result = await self._act(running, [name], shape, more)
                 try:
                     if self._spec.ends != "paused":
-                        await wait_started(running.session, _hosts_of(name, hosts))
+                        await wait_started(running, _hosts_of(name, hosts))
                 except UsageError as error:
                     failures.append(str(error))
                     continue
@@ -199,7 +199,7 @@ class HostCommand:
 
     async def _act_on_pods(self, running: RunningCluster, targets: Sequence[Target], more: Mapping[str, Any]) -> None:
         result = await running.inject({self.action: [target.text for target in targets], **more}, self.action)
-        links = rule_links(result, await running.session.world.fault_counts())
+        links = rule_links(result, await running.world.fault_counts())
         hit = [link for link in links if link.hit]
         if not hit:
             await undo(result)
@@ -262,7 +262,7 @@ class HostCommand:
 
 async def _still_on(running: RunningCluster, machines: Sequence[str], alive: Sequence[str]) -> list[str]:
     """Returns the machines that have power. One whose hosts were all killed still runs its containers."""
-    status = await running.session.world.call("status")
+    status = await running.world.call("status")
     if "held" not in status:  # an earlier release has started the cluster
         return list(alive)
     off = {name for row in status["held"] if spec_of(row).holds == "off" for name in row["src"]}
@@ -454,7 +454,7 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
         named = [_as_targets(side) for side in await running.injector.resolver.resolve_groups(sides, new_random())]
         for i in range(len(named) - 1 if one_way else 1):
             await _inject(running, "partition", "partition", {"between": named[i:], "oneWay": one_way}, flags)
-        await warn_of_unreached(running.session)
+        await warn_of_unreached(running)
 
 
 @click.command("isolate", help=f"Cut machines or hosts off from all others, until `heal`.\n{TARGETS}")
@@ -464,7 +464,7 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
 async def isolate_command(words: tuple[str, ...], cluster: str, **flags: Any) -> None:
     async with _opened(cluster) as running:
         await _inject(running, "isolation", "isolate", {"targets": await _names(running, words)}, flags)
-        await warn_of_unreached(running.session)
+        await warn_of_unreached(running)
 
 
 def _link_options(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -482,7 +482,7 @@ async def _fault_links(action: str, what: str, args: Mapping[str, Any], flags: M
     async with _opened(flags["cluster"]) as running:
         ends = {name: await _names(running, [flags[f]]) for name, f in (("from", "src"), ("to", "dst")) if flags[f]}
         await _inject(running, what, action, {**args, **ends, "both": flags["both"]}, flags)
-        await warn_of_unreached(running.session)
+        await warn_of_unreached(running)
 
 
 @click.command("delay")
@@ -534,17 +534,17 @@ async def faults_command(output: str, cluster: str) -> None:
 
     KINDS are the kinds of messages, files or objects to which a fault is limited. CONNECTIONS says how many TCP and UDP
     connections it hit, out of all that it met."""
-    async with Session(cluster) as session:
-        faults.refuse_in_gym(session)
-        status = await current_status(session)
-        evidence = await session.world.call("evidence")
+    async with RunningCluster.named(cluster) as running:
+        faults.refuse_in_gym(running)
+        status = await current_status(running)
+        evidence = await running.world.call("evidence")
         rows = faults_in(status)
         if status["rules"]:
-            await warn_of_unreached(session)
+            await warn_of_unreached(running)
     for row in rows:
         _add_counts(row, evidence.get(row["id"], ()))
     print(out.to_json(rows) if output == "json" else _tables(rows, status["now"]) or "No faults in force.")
-    _mention_choices(session.folder, status)
+    _mention_choices(running.folder, status)
 
 
 def _mention_choices(where: Path, status: Mapping[str, Any]) -> None:
@@ -635,23 +635,23 @@ async def heal_command(ids: tuple[str, ...], everything: bool, cluster: str) -> 
     crash loops and the faults of hosts, machines and their clocks, and names them."""
     if ids and everything:
         raise UsageError("it ends every fault", place="--all", remedy="give either IDs or --all")
-    async with Session(cluster, observer=True) as session:
-        before = faults_in(await session.world.status())
+    async with RunningCluster.named(cluster, observer=True) as running:
+        before = faults_in(await running.world.status())
         if everything:
-            healed = await faults.heal_everything(session)
+            healed = await faults.heal_everything(running)
         elif ids:
-            await faults.heal_by_id(session, healed := list(dict.fromkeys(ids)))
+            await faults.heal_by_id(running, healed := list(dict.fromkeys(ids)))
         else:
             healed = list(by_fault(row for row in before if "parts" not in row))
-            await session.world.heal()
+            await running.world.heal()
         print(f"healed: {', '.join(healed) or 'nothing to heal'}")
-        if not hides_faults(session.folder):
-            status = await current_status(session)
+        if not hides_faults(running.folder):
+            status = await current_status(running)
             halved = {row["partOf"] for row in before if row["id"] in ids and "partOf" in row}
             for id in (each for each in by_fault(status["rules"]) if each in halved):
-                print(f"still in force: the rest of {id}; to end it, run {suggest(session.folder, f'heal {id}')}")
-            _print_left(session.folder, status.get("held", ()))
-            _mention_choices(session.folder, status)
+                print(f"still in force: the rest of {id}; to end it, run {suggest(running.folder, f'heal {id}')}")
+            _print_left(running.folder, status.get("held", ()))
+            _mention_choices(running.folder, status)
 
 
 def _print_left(where: Path, rows: Sequence[Row]) -> None:

@@ -18,7 +18,7 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
-from cluster._library.connection.session import folder, own_folder
+from cluster._library.connection.cluster_folder import folder, own_folder
 from cluster._library.federation import processes, request
 from cluster._library.lifecycle.certificates import KUBECONFIG
 from cluster._library.spec import timer_options

@@ -25,8 +25,8 @@ from cluster._entrances.gym.health import SYMPTOMS, examine
 from cluster._entrances.gym.round import ANSWERS, Answer, Round
 from cluster._experiments.execution.nemesis.objects import write_all
 from cluster._kubernetes.topology import workers
+from cluster._library.connection.cluster_folder import folder, own_folder, suggest
 from cluster._library.connection.running_cluster import RunningCluster, opened
-from cluster._library.connection.session import folder, own_folder, suggest
 from cluster._library.lifecycle import boot
 from cluster._library.spec.option_names import cluster_option, renamed
 from cluster._library.spec.runtime_choice import default_runtime
@@ -84,14 +84,13 @@ async def start_command(
     await _boot(where, seed % 2**63 if world == "sim" else None)
     try:
         async with opened(cluster) as running:
-            session = running.session
             await _open_shop(running)
-            due = session.world.time() + longest * Random(f"{seed}/moment").uniform(0.25, 1.0)
-            state.save(where, Round(name, seed, (await session.world.status())["started"], due))
+            due = running.world.time() + longest * Random(f"{seed}/moment").uniform(0.25, 1.0)
+            state.save(where, Round(name, seed, (await running.world.status())["started"], due))
             if longest:
                 state.strike_later(where)
             else:
-                await state.catch_up(session)
+                await state.catch_up(running)
     except BaseException:
         boot.stop(where)
         raise
@@ -133,12 +132,11 @@ def _clear(where: Path) -> None:
 
 
 async def _open_shop(cluster: RunningCluster) -> None:
-    session = cluster.session
-    await boot.wait_ready(session, workers(session.spec), HEALTHY_LIMIT)
-    await write_all((await session.client()).with_timeout(HEALTHY_LIMIT), shop.objects(), "gym")
+    await boot.wait_ready(cluster, workers(cluster.spec), HEALTHY_LIMIT)
+    await write_all((await cluster.client()).with_timeout(HEALTHY_LIMIT), shop.objects(), "gym")
     if found := await examine(cluster.context, HEALTHY_LIMIT):
         text = f"the cluster did not become healthy: {SYMPTOMS[found[0]]}"
-        raise UsageError(text, remedy=f"see the logs in {session.folder / 'log'}", status=1)
+        raise UsageError(text, remedy=f"see the logs in {cluster.folder / 'log'}", status=1)
 
 
 @gym_command.command("check")

@@ -11,7 +11,7 @@ import click
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
-from cluster._base.state_folder import RUNS
+from cluster._base.state_folder import RUNS, STATE
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import hunt_progress, hunt_real, hunt_survival
 from cluster._entrances.cli import output as out
@@ -23,7 +23,6 @@ from cluster._experiments.campaign.driver import CampaignOptions, HuntOptions
 from cluster._experiments.hunt.drawing import catalogue_of, is_of_real_application, possible_faults
 from cluster._experiments.hunt.realizing import validate
 from cluster._experiments.scenario.model import Scenario
-from cluster._library.connection.session import STATE
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.spec.option_names import renamed
 from cluster._world.sim.schedule import parse_schedule

@@ -13,7 +13,7 @@ from typing import Any
 from cluster._base.cluster_names import in_world
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
-from cluster._library.connection.session import folder, hides_faults
+from cluster._library.connection.cluster_folder import folder, hides_faults
 from cluster._library.messages.capture import Capture, capturing
 from cluster._library.messages.gym_rules import refuse_supervisor_in_gym, symptoms
 from cluster._library.messages.journal_view import JournalView

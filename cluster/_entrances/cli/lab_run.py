@@ -22,7 +22,7 @@ from click.core import ParameterSource
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
-from cluster._base.state_folder import RUNS
+from cluster._base.state_folder import RUNS, STATE
 from cluster._course.maelstrom import options
 from cluster._course.maelstrom.challenges import CHALLENGES
 from cluster._course.maelstrom.judge import judge
@@ -38,7 +38,6 @@ from cluster._entrances.cli.check import WORDS, describe
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.verdict import headline, to_data
-from cluster._library.connection.session import STATE
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.notices import warn_of_secrets
 from cluster._world.proc.remove_tree import remove_tree

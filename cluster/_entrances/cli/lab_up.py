@@ -9,7 +9,7 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.lifecycle import bring_up
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import ui_option
-from cluster._library.connection.session import own_folder, suggest
+from cluster._library.connection.cluster_folder import own_folder, suggest
 from cluster._library.spec.options import given_in, up_options
 from cluster._library.spec.replacements import with_labs
 from cluster._world.proc.launch import is_running

@@ -22,7 +22,8 @@ from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.topology import placements
-from cluster._library.connection.session import Session, folder, hides_faults, own_folder, suggest
+from cluster._library.connection.cluster_folder import folder, hides_faults, own_folder, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.doctor import running
 from cluster._library.doctor.finding import summed_up
 from cluster._library.injection.fault_list import current_status
@@ -165,23 +166,23 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     from cluster._library.doctor.starvation import check_starvation
 
     await refuse_long_repetition(folder(cluster))
-    async with Session(cluster, time="looks") as session:
-        status = dict(await current_status(session))
-        await session.rpc()
-        status["pod_network"], private = session.spec.pod_network, session.spec.addresses.private
-        blocked = await ways_in.blocked_now(session, STATUS_TIMEOUT)
+    async with RunningCluster.named(cluster, time="looks") as connected:
+        status = dict(await current_status(connected))
+        await connected.rpc()
+        status["pod_network"], private = connected.spec.pod_network, connected.spec.addresses.private
+        blocked = await ways_in.blocked_now(connected, STATUS_TIMEOUT)
         status["leader"], unreadable, ports = await asyncio.gather(
-            running.store_leader(session, status, STATUS_TIMEOUT),
-            running.check_unreadable(session, status, STATUS_TIMEOUT),
-            ways_in.ports_now(session, STATUS_TIMEOUT, blocked) if private else asyncio.sleep(0),
+            running.store_leader(connected, status, STATUS_TIMEOUT),
+            running.check_unreadable(connected, status, STATUS_TIMEOUT),
+            ways_in.ports_now(connected, STATUS_TIMEOUT, blocked) if private else asyncio.sleep(0),
         )
         if private:
             status["exposed_ports"] = None if ports is None else [asdict(port) for port in ports]
-        problems = [*running.check_failures(session.folder, status), *unreadable, *check_blocked(blocked)]
-        problems += check_starvation(session.folder, status)
+        problems = [*running.check_failures(connected.folder, status), *unreadable, *check_blocked(blocked)]
+        problems += check_starvation(connected.folder, status)
         status["problems"] = [str(found) for found in problems]
         status["hosts"] = list(status["hosts"].values())
-    if hidden := hides_faults(session.folder):
+    if hidden := hides_faults(connected.folder):
         status["rules"], status["held"], status["off"] = [], [], []
     if output == "json":
         print(out.to_json(status))
@@ -190,22 +191,22 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     if ports:
         print(f"\n{ways_in.table(ports)}")
     faults = "?" if hidden else len(by_fault(faults_in(status)))
-    print(f"\n{_leader_clause(session.spec, status['leader'])}faults in force: {faults}{_choices_clause(status)}")
-    if session.is_simulated:
+    print(f"\n{_leader_clause(connected.spec, status['leader'])}faults in force: {faults}{_choices_clause(status)}")
+    if connected.is_simulated:
         from cluster._library.simulation.control import state_of
 
         print(f"the cluster is simulated, and it is {state_of(status['simulation'])}")
     if private:
         print("pod network: private" + "; no apiserver says which ports are exposed" * (ports is None))
-    if session.spec.federation is not None:
+    if connected.spec.federation is not None:
         print("the store is the hub's; `federation status` shows what the hub believes of its members")
     for problem in problems if every_row else summed_up(problems):
         print(problem)
     for host in status["hosts"]:
         for row, times in host.get("unheard", {}).items():
             print(f"{host['name']} refused a peer: {row} ({times} {'time' if times == 1 else 'times'})")
-    if session.spec.etcd is not None:
-        where = ", ".join(f"etcd-{i} {word}" for i, word in enumerate(session.spec.etcd.endpoints))
+    if connected.spec.etcd is not None:
+        where = ", ".join(f"etcd-{i} {word}" for i, word in enumerate(connected.spec.etcd.endpoints))
         print(f"the store is a real etcd, outside of the cluster: {where}")
     return 0
 

@@ -26,7 +26,7 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.program import command_line
-from cluster._base.state_folder import RUNS
+from cluster._base.state_folder import RUNS, STATE
 from cluster._base.units import parse_share
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.exit_status import INTERRUPTED
@@ -53,8 +53,7 @@ from cluster._experiments.scenario.components import (
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.program_files import at_start
 from cluster._experiments.scenario.upstream import programs_of
-from cluster._library.connection.session import STATE
-from cluster._library.connection.session import folder as cluster_folder
+from cluster._library.connection.cluster_folder import folder as cluster_folder
 from cluster._library.experiments import runs
 from cluster._library.experiments.bundles import bundle_lines
 from cluster._library.experiments.repetition import plain_for_labs, scenario_to_repeat

@@ -13,7 +13,7 @@ from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.command_server import client as command_client
-from cluster._library.connection.session import folder, load_spec, suggest
+from cluster._library.connection.cluster_folder import folder, load_spec, suggest
 from cluster._library.simulation.files import refuse_simulated
 from cluster._library.spec.option_names import cluster_option
 from cluster._world.proc.layout import Layout

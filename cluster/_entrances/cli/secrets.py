@@ -12,7 +12,8 @@ from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.certificate_store import CertificateStore
-from cluster._library.connection.session import API_TIMEOUT, Session, folder, load_spec, suggest
+from cluster._library.connection.cluster_folder import folder, load_spec, suggest
+from cluster._library.connection.running_cluster import API_TIMEOUT, RunningCluster
 from cluster._library.lifecycle.certificates import PKI
 from cluster._library.simulation.files import refuse_simulated
 from cluster._library.storage.backup_keys import reload_keys
@@ -41,8 +42,8 @@ async def keys_command(output: str, cluster: str) -> int:
 
     Exit status 1 if a key is missing that a value needs."""
     certificates = certificate_store(cluster)
-    async with Session(cluster) as session:
-        found = await _call_first_apiserver(session, "keys")
+    async with RunningCluster.named(cluster) as running:
+        found = await _call_first_apiserver(running, "keys")
     rows = table(certificates.encryption_config(), found)
     if output == "json":
         print(out.to_json(rows))
@@ -79,11 +80,11 @@ async def rotate_command(output: str, cluster: str) -> int:
     Exit status 1 if an apiserver did not answer: it uses an old key until this is repeated, or it is restarted."""
     certificates = certificate_store(cluster)
     certificates.encryption_config()  # without the file, the apiservers would drop the last copy of its keys
-    async with Session(cluster) as session:
-        await _call_first_apiserver(session, "keys")  # an error if none answers, before a key is made
+    async with RunningCluster.named(cluster) as running:
+        await _call_first_apiserver(running, "keys")  # an error if none answers, before a key is made
         name = certificates.add_encryption_key()
-        reloaded, silent = await reload_keys(session)
-        resealed = (await _call_first_apiserver(session, "reseal", REENCRYPT_TIMEOUT))["resealed"]
+        reloaded, silent = await reload_keys(running)
+        resealed = (await _call_first_apiserver(running, "reseal", REENCRYPT_TIMEOUT))["resealed"]
     data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}
     text = f"{name} encrypts from now on; encrypted again with it: {counted(resealed, 'value')}"
     if silent:
@@ -103,17 +104,17 @@ async def forget_command(key: str, cluster: str) -> int:
     keys = certificates.encryption_config()
     if key not in keys.keys:
         raise UsageError(f"there is no key {key!r}", place="secrets forget", remedy=f"one of {', '.join(keys.keys)}")
-    async with Session(cluster) as session:
-        for row in table(keys, await _call_first_apiserver(session, "keys")):
+    async with RunningCluster.named(cluster) as running:
+        for row in table(keys, await _call_first_apiserver(running, "keys")):
             if row["key"] == key and (row["first"] or row["values"]):
                 what = "encrypts new values" if row["first"] else f"has encrypted {row['values']} {row['resource']}"
                 raise UsageError(f"{key} {what}", place="secrets forget", remedy="`secrets rotate` first", status=1)
-        _, silent = await reload_keys(session)
+        _, silent = await reload_keys(running)
         if silent:
             text = f"{', '.join(silent)} does not answer, and may still encrypt with it"
             raise UsageError(text, place="secrets forget", remedy="heal or kill it first", status=1)
         certificates.remove_encryption_key(key)
-        await reload_keys(session)
+        await reload_keys(running)
     print(f"{key} is removed; backups from before the rotation that replaced it cannot be read any more")
     return 0
 
@@ -135,25 +136,25 @@ async def import_command(file: Path, cluster: str) -> int:
 async def discard_command(key: str, cluster: str) -> int:
     """Delete the objects that are encrypted with KEY, a key that is lost for good."""
     keys = certificate_store(cluster).encryption_config()
-    async with Session(cluster) as session:
-        rows = table(keys, await _call_first_apiserver(session, "keys"))
+    async with RunningCluster.named(cluster) as running:
+        rows = table(keys, await _call_first_apiserver(running, "keys"))
         if not any(row["key"] == key and row["state"] == "missing" for row in rows):
             raise UsageError(f"{key!r} is not a missing key", place="secrets discard", remedy="see `secrets keys`")
-        answer = await _call_first_apiserver(session, "discard", REENCRYPT_TIMEOUT, key=key)
+        answer = await _call_first_apiserver(running, "discard", REENCRYPT_TIMEOUT, key=key)
     for name in answer["deleted"]:
         print(f"{name} deleted")
     return 0
 
 
 async def _call_first_apiserver(
-    session: Session, what: str, timeout: float = API_TIMEOUT, **body: str
+    running: RunningCluster, what: str, timeout: float = API_TIMEOUT, **body: str
 ) -> dict[str, Any]:
     """The answer of the first apiserver that gives one."""
-    client = await session.client()
+    client = await running.client()
     failure: StatusError | None = None
     for name in client.servers.names:
         try:
-            answer: dict[str, Any] = await (await session.rpc()).call(name, f"encryption.{what}", body, timeout=timeout)
+            answer: dict[str, Any] = await (await running.rpc()).call(name, f"encryption.{what}", body, timeout=timeout)
             return answer
         except StatusError as error:
             failure = error

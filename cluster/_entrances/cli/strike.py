@@ -70,7 +70,7 @@ async def strike_command(text: str, lasting: str, seed: int | None, cluster: str
         for _, note in fields_without_effect(scenario):
             print(f"warning: {note}", file=sys.stderr)
         if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
-            await warn_of_unreached(running.session)
+            await warn_of_unreached(running)
         used = new_seed() if seed is None else seed
         log = await running.strike(scenario, used, _print_beginning)
         status = _print_result(log)

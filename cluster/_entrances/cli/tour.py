@@ -19,7 +19,7 @@ import click
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
-from cluster._base.state_folder import guard
+from cluster._base.state_folder import STATE, guard
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.tour_parts import shop, stages
 from cluster._entrances.cli.tour_parts.report import TourReport
@@ -27,8 +27,8 @@ from cluster._entrances.cli.tour_parts.stages import fetch
 from cluster._entrances.cli.tour_parts.steps import LABELS, take_steps
 from cluster._entrances.cli.tour_parts.watcher import Listener, ObjectWatcher
 from cluster._kubernetes.api.meta import Object
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.connection.running_cluster import opened
-from cluster._library.connection.session import STATE, suggest
 from cluster._library.lifecycle import boot
 from cluster._world.proc.launch import down
 from cluster._world.proc.ownership import is_made_by, note_maker

@@ -23,8 +23,9 @@ from cluster._entrances.cli.session import command
 from cluster._kubernetes.api import addon_hints, meta, network_policy, views
 from cluster._kubernetes.api.federation.names import IMPORTED_SERVICE, imported_service
 from cluster._kubernetes.api.network_policy import PolicySet
+from cluster._library.connection.cluster_folder import load_spec, suggest
 from cluster._library.connection.policies import why_not_enforced
-from cluster._library.connection.session import Session, load_spec, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.doctor.blocked import explain_blocked
 from cluster._library.doctor.running import check_data_path
 from cluster._world.faults import OUTSIDE
@@ -46,27 +47,27 @@ namespace_option = click.option(
 udp_option = click.option("--udp", is_flag=True, help="UDP instead of TCP.")
 
 
-async def warn_of_unreached(session: Session) -> None:
-    for why in await why_not_enforced(session.folder):
+async def warn_of_unreached(running: RunningCluster) -> None:
+    for why in await why_not_enforced(running.folder):
         print(f"note: faults and policies miss connections that pods open: {why}", file=sys.stderr)
-    for why in (await data_path.ask(Layout.of(session.folder).network, "status")).get("missed", ()):
+    for why in (await data_path.ask(Layout.of(running.folder).network, "status")).get("missed", ()):
         print(f"note: a fault in force misses a pod: {why}", file=sys.stderr)
 
 
-def explain_low_ports(session: Session) -> None:
+def explain_low_ports(running: RunningCluster) -> None:
     """At a terminal, for a user without the right to bind them."""
-    is_shared = session.spec.runtime != "simulated" and not session.spec.addresses.private
+    is_shared = running.spec.runtime != "simulated" and not running.spec.addresses.private
     if local_port(80) != 80 and is_shared and sys.stdout.isatty():
         where = "on this machine" if seccomp.unavailable() else f"outside of pods and `{program()} run-on`"
         shift = f"ports below {unprivileged_start()} are {PORT_SHIFT} higher (80 is {local_port(80)})"
         print(f"note: {where}, {shift}", file=sys.stderr)
 
 
-async def explain_missing_addons(session: Session, kinds: Collection[str], namespace: str) -> None:
+async def explain_missing_addons(running: RunningCluster, kinds: Collection[str], namespace: str) -> None:
     """After a table of these kinds."""
-    client, notes = await session.client(), set[str]()
+    client, notes = await running.client(), set[str]()
     with suppress(StatusError):
-        if "Service" in kinds and not session.spec.cloud:
+        if "Service" in kinds and not running.spec.cloud:
             notes.update(map(addon_hints.without_cloud, (await client.list("Service", namespace))["items"]))
         if "Ingress" in kinds:
             classes, ingresses = await client.list("IngressClass"), await client.list("Ingress", namespace)
@@ -102,17 +103,17 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     protocol = "UDP" if udp else "TCP"
     if KINDS.get(source.partition("/")[0]) == "Service":
         raise UsageError("a Service opens no connections", place="FROM", remedy="pod/NAME, a machine, or outside")
-    async with Session(cluster) as session:
-        layout = Layout.of(session.folder)
+    async with RunningCluster.named(cluster) as running:
+        layout = Layout.of(running.folder)
         plan = load_spec(layout.world.root).addresses  # that of a hub knows the addresses of its members too
         from_ip = plan.client_ip("") or "127.0.0.1"
         if source != OUTSIDE:
-            from_ip = (await _resolve(session, plan, source, namespace, protocol))[0]
+            from_ip = (await _resolve(running, plan, source, namespace, protocol))[0]
         to = name
         if imported := imported_service(name.removeprefix("svc/"), namespace):
-            to = await _derived_service(session, _cluster_of_end(session, source), *imported)
+            to = await _derived_service(running, _cluster_of_end(running, source), *imported)
         ip, ports = _outer_address(plan, name, source) or await _resolve(
-            session, plan, to, namespace, protocol, outside=source == OUTSIDE
+            running, plan, to, namespace, protocol, outside=source == OUTSIDE
         )
         port = int(given) if given.isdecimal() else ports.get(given, 0) if colon else next(iter(ports.values()), 0)
         if not 0 < port < 65536:
@@ -121,19 +122,19 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         if source == OUTSIDE:
             blocked = {(p.in_cluster, p.protocol): p for p in await blocked_ports(layout)}.get((dialled, protocol))
             if not (dialled := _dialled_from_outside(plan, name, namespace, ip, port)):
-                raise _only_inside(name, await _object(session, to, namespace), port, protocol)
+                raise _only_inside(name, await _object(running, to, namespace), port, protocol)
         request = {"protocol": protocol, "from": from_ip, "to": [ip, port]}
         way = _blocked_way(blocked) if blocked else await data_path.ask(layout.network, "trace", request)
         if not way:
-            for found in check_data_path(session.folder, await session.world.status()):
+            for found in check_data_path(running.folder, await running.world.status()):
                 raise UsageError(found.problem, remedy=found.remedy, status=1)
-            remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
+            remedy = f"{suggest(running.folder, 'up --runtime container')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
-        await warn_of_unreached(session)
+        await warn_of_unreached(running)
     hosts, powered = call_blocking(layout.control, "hosts"), await data_path.ask(layout.network, "status")
     off_at = partial(worker_that_is_off, hosts=hosts, powered=powered.get("nodes", ()))
     if off := off_at(plan.as_shell_reaches(from_ip)):
-        raise UsageError(f"{off} is off", place=source, remedy=suggest(session.folder, f"poweron {off}"), status=1)
+        raise UsageError(f"{off} is off", place=source, remedy=suggest(running.folder, f"poweron {off}"), status=1)
     if way["outcome"] == "open" and (off := off_at(plan.as_shell_reaches(way["server"][0]))):
         is_past_the_data_path = source == OUTSIDE and way["server"] == [ip, port]
         _end_at_server(way, f"{off} is off", "refused" if is_past_the_data_path else "dropped")
@@ -221,28 +222,28 @@ def _only_inside(name: str, service: Object, port: int, protocol: str) -> UsageE
     return UsageError("from outside a ClusterIP is not reached on a private pod network", place=name, remedy=remedy)
 
 
-async def _object(session: Session, word: str, namespace: str) -> Object:
+async def _object(running: RunningCluster, word: str, namespace: str) -> Object:
     """Returns the pod or the Service that an end names."""
     kind, _, rest = word.partition("/")
     own, _, name = rest.rpartition("/")
-    async with _session_of(session, _cluster_of_end(session, word), word) as home:
+    async with _connect_to(running, _cluster_of_end(running, word), word) as home:
         return await (await home.client()).get(KINDS[kind], name, own.rpartition(".")[2] or namespace)
 
 
 async def _resolve(
-    session: Session, plan: AddressPlan, word: str, namespace: str, protocol: str, outside: bool = False
+    running: RunningCluster, plan: AddressPlan, word: str, namespace: str, protocol: str, outside: bool = False
 ) -> tuple[str, dict[str, int]]:
     """The address of an end, and its ports by name."""
     kind, _, rest = word.partition("/")
     if kind not in KINDS or not rest.rpartition("/")[2]:
-        machines = {host["machine"]: host["ip"] for host in (await session.world.call("hosts")).values()}
+        machines = {host["machine"]: host["ip"] for host in (await running.world.call("hosts")).values()}
         if word not in machines:
             raise UsageError(
                 f"{word!r} is no pod, Service or machine",
                 remedy=f"use pod/NAME, svc/NAME, or one of {', '.join(sorted(machines))}",
             )
         return plan.inside(machines[word]), {}
-    obj = await _object(session, word, namespace)
+    obj = await _object(running, word, namespace)
     if KINDS[kind] == "Pod":
         ip, ports, remedy = views.pod_ip(obj), _pod_ports(obj, protocol), "wait until it runs"
     else:
@@ -255,23 +256,23 @@ async def _resolve(
     return ip, ports
 
 
-def _cluster_of_end(session: Session, word: str) -> str:
+def _cluster_of_end(running: RunningCluster, word: str) -> str:
     """Returns the cluster of a machine or an object. A dot names a cluster only before a namespace, since the name of a
     pod may have dots too."""
     kind, _, rest = word.partition("/")
     name = rest.rpartition("/")[0] if kind in KINDS else word
-    return split(name)[0] or Layout.of(session.folder).member or HUB
+    return split(name)[0] or Layout.of(running.folder).member or HUB
 
 
 @asynccontextmanager
-async def _session_of(session: Session, cluster: str, place: str) -> AsyncIterator[Session]:
-    """Yields a session of the cluster that has the objects. Raises UsageError unless it is one that can have pods."""
-    layout = Layout.of(session.folder)
+async def _connect_to(running: RunningCluster, cluster: str, place: str) -> AsyncIterator[RunningCluster]:
+    """Yields the cluster that has the objects. Raises UsageError unless it is one that can have pods."""
+    layout = Layout.of(running.folder)
     members = layout.world.members()
-    if cluster == (layout.member or HUB) and session.spec.federation is None:
-        yield session
+    if cluster == (layout.member or HUB) and running.spec.federation is None:
+        yield running
     elif cluster in members:
-        async with Session(cluster) as other:
+        async with RunningCluster.named(cluster) as other:
             yield other
     else:
         text = "the hub runs no pods" if cluster == HUB else f"there is no member {cluster!r}"
@@ -280,9 +281,9 @@ async def _session_of(session: Session, cluster: str, place: str) -> AsyncIterat
         raise UsageError(text, place=place, remedy=remedy if members else "pod/NAMESPACE/NAME or svc/NAMESPACE/NAME")
 
 
-async def _derived_service(session: Session, cluster: str, namespace: str, name: str) -> str:
+async def _derived_service(running: RunningCluster, cluster: str, namespace: str, name: str) -> str:
     """Returns the end that stands for an imported Service in the client's cluster."""
-    async with _session_of(session, cluster, "TO") as home:
+    async with _connect_to(running, cluster, "TO") as home:
         for service in (await (await home.client()).list("Service", namespace))["items"]:
             if meta.labels_of(service).get(IMPORTED_SERVICE) == name:
                 return f"svc/{cluster}.{meta.key_of(service)}"
@@ -349,18 +350,18 @@ async def table_command(
 
     This is what the policies say. `trace` shows what the nodes do, which may not have received them."""
     protocol = "UDP" if udp else "TCP"
-    async with Session(cluster) as session:
-        if session.spec.federation is not None:
-            members = ", ".join(session.spec.federation.members)
+    async with RunningCluster.named(cluster) as running:
+        if running.spec.federation is not None:
+            members = ", ".join(running.spec.federation.members)
             raise UsageError("the hub runs no pods", remedy=f"--cluster with one of its members: {members}")
-        client = await session.client()
+        client = await running.client()
         objects = {kind: (await client.list(kind))["items"] for kind in network_policy.KINDS}
         sources = [p for p in objects["Pod"] if not views.pod_terminal(p)]
         if pod:
             targets = [await client.get("Pod", pod.removeprefix("pod/"), namespace)]
         else:
             targets = sources = [p for p in sources if all_namespaces or meta.namespace_of(p) == namespace]
-        await warn_of_unreached(session)
+        await warn_of_unreached(running)
     if len(targets) > MAX_MATRIX:
         raise UsageError(f"{len(targets)} pods, and all pairs are shown for up to {MAX_MATRIX}", remedy="name a POD")
     policies = PolicySet()

@@ -16,7 +16,7 @@ from click.core import ParameterSource
 
 from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.lifecycle.whereabouts import reminder, running_clusters
 from cluster._library.notices import notice
 from cluster._library.spec.option_names import cluster_option

@@ -7,7 +7,7 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.state_search import is_above
-from cluster._library.connection.session import folder, load_spec, suggest
+from cluster._library.connection.cluster_folder import folder, load_spec, suggest
 from cluster._library.lifecycle import boot
 from cluster._library.lifecycle.subfolders import refuse_from_below
 from cluster._library.lifecycle.whereabouts import others_than, reminder

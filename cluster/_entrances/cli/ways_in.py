@@ -15,7 +15,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import workers
 from cluster._library.connection.exposed_ports import ExposedPort, exposed_ports, reachable
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.doctor.blocked import check_blocked
 from cluster._library.objects.kinds import ResourceTarget, api_kind
 from cluster._world.proc.layout import Layout
@@ -47,20 +47,22 @@ def _detours() -> str:
     return f"`{program()} run-on` or `kubectl port-forward`"
 
 
-async def ports_now(session: Session, limit: float, blocked: Iterable[BlockedPort] = ()) -> list[ExposedPort] | None:
+async def ports_now(
+    running: RunningCluster, limit: float, blocked: Iterable[BlockedPort] = ()
+) -> list[ExposedPort] | None:
     """Returns the exposed ports of all Services, or None if no apiserver answers within `limit` seconds."""
     with suppress(StatusError, UsageError, TimeoutError):
         async with asyncio.timeout(limit):
-            ports = exposed_ports(session.spec, (await (await session.client()).list("Service"))["items"])
+            ports = exposed_ports(running.spec, (await (await running.client()).list("Service"))["items"])
             return reachable(ports, blocked)
     return None
 
 
-async def blocked_now(session: Session, limit: float) -> list[BlockedPort]:
+async def blocked_now(running: RunningCluster, limit: float) -> list[BlockedPort]:
     """Returns the blocked ports, or none if the data path does not answer within `limit` seconds."""
     with suppress(TimeoutError):
         async with asyncio.timeout(limit):
-            return await blocked_ports(Layout.of(session.folder))
+            return await blocked_ports(Layout.of(running.folder))
     return []
 
 
@@ -74,19 +76,19 @@ def table(ports: Sequence[ExposedPort]) -> str:
 
 
 async def explain_ways_in(
-    session: Session, wanted: Sequence[ResourceTarget], namespace: str, labels: str, fields: str
+    running: RunningCluster, wanted: Sequence[ResourceTarget], namespace: str, labels: str, fields: str
 ) -> None:
     """Prints notes after a table of Services, Ingresses or Gateways. The last three arguments are those of `get`."""
     targets = [target for target in wanted if target.kind.kind in ("Service", "Ingress", "Gateway")]
     if not targets:
         return
-    client, shown = await session.client(), list[tuple[str, Object]]()
+    client, shown = await running.client(), list[tuple[str, Object]]()
     with suppress(StatusError):
         for target in targets:
             found = (await client.list(api_kind(target.kind), namespace, labels=labels, fields=fields))["items"]
             shown += [(target.kind.kind, obj) for obj in found if target.name in ("", meta.name_of(obj))]
-        blocked = await blocked_ports(Layout.of(session.folder))
-        for note in notes(session.spec, shown, (await client.list("Service"))["items"], blocked):
+        blocked = await blocked_ports(Layout.of(running.folder))
+        for note in notes(running.spec, shown, (await client.list("Service"))["items"], blocked):
             print(f"note: {note}", file=sys.stderr)
 
 

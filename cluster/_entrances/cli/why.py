@@ -15,7 +15,7 @@ from cluster._entrances.cli.output import render_table
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.explainer import NO_REASONS
 from cluster._experiments.why.suggestions import Suggestion, suggestions
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.explanation.why import ask, evidence_in_folder, evidence_in_run, time_in
 from cluster._library.simulation.files import is_simulated
 from cluster._library.spec.option_names import cluster_option

@@ -14,7 +14,7 @@ from cluster._base.program import command_line
 from cluster._entrances.gym import shop, state
 from cluster._entrances.gym.health import SYMPTOMS, examine
 from cluster._entrances.gym.round import ANSWERS, Answer, Round
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 
 TASK = (
     f"You are on call for 3 masters, 3 workers and the namespace {shop.NAMESPACE}: {', '.join(shop.APPS)}.",
@@ -36,48 +36,48 @@ class Move:
 
 
 @asynccontextmanager
-async def _session(where: Path) -> AsyncIterator[Session]:
+async def _connected(where: Path) -> AsyncIterator[RunningCluster]:
     state.load(where)
-    async with Session.at(where, observer=True) as session:
-        await state.catch_up(session)
-        yield session
+    async with RunningCluster.at(where, observer=True) as running:
+        await state.catch_up(running)
+        yield running
 
 
 async def check(where: Path, seconds: float) -> Move:
     """Examines the cluster, and gives its symptoms so many seconds to go."""
-    async with _session(where) as session:
-        began = session.world.time()
-        found = await examine(state.context_of(session, 0), seconds)
+    async with _connected(where) as running:
+        began = running.world.time()
+        found = await examine(state.context_of(running, 0), seconds)
         async with state.locked(where) as played:
             symptoms = {name: SYMPTOMS[name] for name in found}
             if played.outcome == "open":
-                played.examined(found, began, session.world.time())
+                played.examined(found, began, running.world.time())
                 if played.rules and played.detected is not None and not found:
                     symptoms["latent"] = "all works for now, but a faulty part awaits its repair"
     return Move(played, {"symptoms": symptoms}, list(symptoms.values()) or ["No symptoms."], not symptoms)
 
 
 async def answer(where: Path, given: Answer) -> Move:
-    async with _session(where) as session, state.locked(where) as played:
+    async with _connected(where) as running, state.locked(where) as played:
         _require_open(where, played)
-        right = played.answer(given, await _machines(session), session.world.time())
+        right = played.answer(given, await _machines(running), running.world.time())
     text = "Right." if right else f"Wrong cause or places. Attempts left: {ANSWERS - played.wrong_answers}."
     return Move(played, {"right": right}, [text], right)
 
 
 async def repair(where: Path, part: str, machine: str) -> Move:
-    async with _session(where) as session, state.locked(where) as played:
+    async with _connected(where) as running, state.locked(where) as played:
         # After the round its remedy can still be tried, which leaves the result as it is.
         counted = played if played.outcome == "open" else replace(played)
-        rules = counted.repair(part, machine, await _machines(session), session.world.time())
+        rules = counted.repair(part, machine, await _machines(running), running.world.time())
         for rule in rules:
-            await session.world.heal(rule)
+            await running.world.heal(rule)
     text = f"The {part} of {machine} was {'faulty, and is repaired' if rules else 'sound'}."
     return Move(played, {"repaired": bool(rules)}, [text], bool(rules))
 
 
 async def hint(where: Path) -> Move:
-    async with _session(where), state.locked(where) as played:
+    async with _connected(where), state.locked(where) as played:
         _require_open(where, played)
         hints = _as_typed(where, played.hint())
     return Move(played, {"hints": hints}, hints)
@@ -110,8 +110,8 @@ def standing(where: Path) -> dict[str, Any] | None:
     return report(where, played) | {"task": TASK, "hints": hints, "attempts": ANSWERS - played.wrong_answers}
 
 
-async def _machines(session: Session) -> dict[str, str]:
-    return {name: host.machine for name, host in (await session.world.host_statuses()).items()}
+async def _machines(running: RunningCluster) -> dict[str, str]:
+    return {name: host.machine for name, host in (await running.world.host_statuses()).items()}
 
 
 def _require_open(where: Path, played: Round) -> None:

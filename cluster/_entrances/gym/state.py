@@ -22,8 +22,9 @@ from cluster._base.program import command_line
 from cluster._entrances.gym.catalogue import catalogue
 from cluster._entrances.gym.round import Round
 from cluster._entrances.gym.strike import draw_places, strike
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.connection.context import LiveContext
-from cluster._library.connection.session import Session, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 
 FORMAT = 1
 OPEN, CLOSED, LOCK = "gym.json", "gym-closed.json", "gym.lock"
@@ -35,8 +36,8 @@ def gym_words(where: Path, words: str) -> str:
     return command_line("gym", *words.split(), *name, folder=where.parent.parent)
 
 
-def context_of(session: Session, seed: int) -> LiveContext:
-    return LiveContext(session, seed)
+def context_of(running: RunningCluster, seed: int) -> LiveContext:
+    return LiveContext(running, seed)
 
 
 def load(where: Path) -> Round:
@@ -78,21 +79,21 @@ async def locked(where: Path) -> AsyncIterator[Round]:
         save(where, played)
 
 
-async def catch_up(session: Session) -> Round:
+async def catch_up(running: RunningCluster) -> Round:
     """Strike if it is time, and end a round whose fault was taken away wholesale."""
-    async with locked(session.folder) as played:
+    async with locked(running.folder) as played:
         if played.outcome != "open":
             return played
-        status = await session.world.status()
+        status = await running.world.status()
         if status["started"] != played.boot:
             played.ended = "the cluster was stopped and started again"
         elif played.struck is not None:
             played.saw_rules([rule["id"] for rule in status["rules"]])
-        elif session.world.time() >= played.due:
-            context, incident = context_of(session, played.seed), catalogue().incidents[played.name]
+        elif running.world.time() >= played.due:
+            context, incident = context_of(running, played.seed), catalogue().incidents[played.name]
             played.drawn = played.drawn or await draw_places(context, incident)
-            save(session.folder, played)  # a second attempt strikes the same places
-            played.struck = session.world.time()
+            save(running.folder, played)  # a second attempt strikes the same places
+            played.struck = running.world.time()
             played.rules = await strike(context, incident, played.drawn)
         return played
 
@@ -111,11 +112,11 @@ def strike_later(where: Path) -> None:
 
 
 async def _wait_and_strike(name: str) -> None:
-    async with Session(name, observer=True, time="follows") as session:
-        while (played := load(session.folder)).outcome == "open" and (left := played.due - session.world.time()) > 0:
+    async with RunningCluster.named(name, observer=True, time="follows") as running:
+        while (played := load(running.folder)).outcome == "open" and (left := played.due - running.world.time()) > 0:
             await asyncio.sleep(min(left, 0.5))
-            await session.world.call("ping")  # raises once the cluster is down
-        await catch_up(session)
+            await running.world.call("ping")  # raises once the cluster is down
+        await catch_up(running)
 
 
 if __name__ == "__main__":

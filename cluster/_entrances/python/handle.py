@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any, Self
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
-from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.named_faults import undo
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.timer_phases import phases_named
@@ -21,7 +20,6 @@ from cluster._kubernetes.api.meta import Object
 from cluster._library.connection import changes, waiting
 from cluster._library.connection.context import LiveContext, SimulatedContext
 from cluster._library.connection.running_cluster import TIMEOUT, PathLike, RunningCluster, place, plan_boot, warn_of
-from cluster._library.connection.session import Session
 from cluster._library.experiments.results import FaultInForce, Result, Status
 from cluster._library.injection import faults
 from cluster._library.injection.fault_list import current_status
@@ -126,7 +124,7 @@ class AsyncFault:
         else:
             from cluster._library.simulation.control import TimeControl
 
-            await TimeControl(self._running.session).heal_repeated(self._result.name, self.ids)
+            await TimeControl(self._running).heal_repeated(self._result.name, self.ids)
 
     async def _heal_after(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -152,8 +150,8 @@ class AsyncCluster:
 
     Wrong arguments raise UsageError, and what the cluster itself refuses raises StatusError."""
 
-    def __init__(self, context: RunContext | RunningCluster) -> None:
-        self._running = context if isinstance(context, RunningCluster) else RunningCluster(context)
+    def __init__(self, running: RunningCluster) -> None:
+        self._running = running
 
     # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
 
@@ -260,7 +258,7 @@ class AsyncCluster:
         await context.shape()
         leader = leader_of(await self._running.injector.observer.member_statuses(), self.spec)
         if isinstance(context, LiveContext):
-            rules = await context.session.world.call("rules")
+            rules = await context.running.world.call("rules")
         else:
             rules = [to_data(rule) for rule in await context.world.rules_in_force()]
         hosts = await context.world.host_statuses()
@@ -305,7 +303,7 @@ class AsyncCluster:
         """Returns what `capstan doctor` finds."""
         from cluster._library.doctor.examine import examine
 
-        return await examine(self._running.session.world.layout)
+        return await examine(self._running.world.layout)
 
     def time(self) -> float:
         """Returns the cluster's time in seconds, which is virtual in a simulated one."""
@@ -323,7 +321,7 @@ class AsyncCluster:
         if isinstance(self._running.context, SimulatedContext):
             remedy = 'only a cluster of `Cluster.up(world="sim")` can stop, step and go back'
             raise UsageError("the time of `Cluster.simulated` cannot be controlled", remedy=remedy)
-        return TimeControl(self._running.session)
+        return TimeControl(self._running)
 
     async def time_state(self) -> TimeState:
         """Returns the time and the speed of a simulated cluster, and the digest of all that has happened in it."""
@@ -344,7 +342,7 @@ class AsyncCluster:
         try:
             return await control.step(to, *patterns)
         except UsageError:  # a step that has found nothing has gone back
-            if not self._running.session.world.is_connected():
+            if not self._running.world.is_connected():
                 with suppress(UsageError):
                     await self._reconnect()
             raise
@@ -353,7 +351,7 @@ class AsyncCluster:
         from cluster._library.simulation.choosing import Choosing
 
         self._time_control()  # it raises UsageError for a cluster that cannot be stopped
-        return Choosing(self._running.session)
+        return Choosing(self._running)
 
     async def choices(self, *, follow: int = 0) -> dict[str, Any]:
         """Returns the messages under way, the hosts' next timeouts and more, as `capstan time choices -o json`."""
@@ -377,7 +375,7 @@ class AsyncCluster:
         try:
             state = await repetition
         except asyncio.CancelledError:  # the repetition was interrupted, and this object has to stay usable
-            if not self._running.session.world.is_connected():
+            if not self._running.world.is_connected():
                 with suppress(UsageError):
                     await self._reconnect()
             raise
@@ -388,7 +386,7 @@ class AsyncCluster:
 
     async def _reconnect(self) -> None:
         await self._running.reconnect()
-        with self._running.session.world.in_cluster_time(drives=False):
+        with self._running.world.in_cluster_time(drives=False):
             for fault in self._running.faults:
                 if isinstance(fault, AsyncFault):
                     fault._restart_timer()  # noqa: SLF001  (it is no part of the public class)
@@ -486,9 +484,9 @@ class AsyncCluster:
 
     async def faults(self) -> Sequence[FaultInForce]:
         """Returns all faults in force, whatever has injected them, as `capstan faults` does."""
-        cluster = self._running.session_or_world
-        faults.refuse_in_gym(cluster)
-        status = await (current_status(cluster) if isinstance(cluster, Session) else cluster.call("status"))
+        running, world = self._running, self._running.live.world
+        faults.refuse_in_gym(running)
+        status = await (current_status(running) if running.has_folder else world.call("status"))
         return FaultInForce.all_in(status)
 
     async def heal(self, id: str = "") -> None:
@@ -496,14 +494,16 @@ class AsyncCluster:
 
         Without an ID, it heals those that this object has injected, the latest first, even if one of them fails."""
         if id:
-            await faults.heal_by_id(self._running.session_or_world, [id])
+            self._running.live  # noqa: B018  (UsageError if it is closed)
+            await faults.heal_by_id(self._running, [id])
         else:
             await self._running.heal()
 
     async def heal_all(self) -> None:
         """Heals all faults in force, whatever has injected them, as `capstan heal --all` does."""
         try:
-            await faults.heal_everything(self._running.session_or_world)
+            self._running.live  # noqa: B018  (UsageError if it is closed)
+            await faults.heal_everything(self._running)
         finally:
             await self._running.heal()
 
@@ -562,8 +562,8 @@ class AsyncCluster:
 
         name, hosts = await changes.add_worker(self._running.live, name)
         if isinstance(self._running.context, LiveContext):
-            await startup.wait_started(self._running.session, hosts)
-            await boot.wait_ready(self._running.session, [name] if wait else [])
+            await startup.wait_started(self._running, hosts)
+            await boot.wait_ready(self._running, [name] if wait else [])
         elif wait:
             await wait_nodes_ready(await self._running.context.client(), [name], TIMEOUT)
         return name
@@ -608,7 +608,7 @@ class AsyncCluster:
         from cluster._library.storage.backup import take
 
         await self._running.live.shape()
-        return await take(self._running.session, Path(file))
+        return await take(self._running, Path(file))
 
     async def run(
         self, scenario: Scenario | PathLike, *, seed: int | None = None, out: PathLike | None = None

@@ -22,7 +22,7 @@ from cluster._experiments.scenario.model import ClusterShape, Step
 from cluster._experiments.scenario.target import LEASES, names_pods
 from cluster._experiments.scenario.writer import step_to_dict
 from cluster._kubernetes.api.meta import controller_of, namespace_of
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 
 OFFERED = (
     *("partition", "isolate", "delay", "loss", "kill", "pause", "resume", "restart", "poweroff", "poweron"),

@@ -6,8 +6,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._entrances.ui.clicks import command_line
-from cluster._library.connection.running_cluster import run_until
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster, run_until
 from cluster._library.simulation.control import FASTEST, STEP_LIMIT, TimeControl, TimeState, with_events
 from cluster._library.simulation.server.steps import DECISIONS, MESSAGE, SENDING
 
@@ -26,11 +25,11 @@ def patience_for(timers: Iterable[Mapping[str, Any]], now: float) -> float:
     return min(STEP_LIMIT, math.ceil(max([0.0, *(timer["due"] - now for timer in timers)]) + _PATIENCE))
 
 
-async def _step_message(session: Session) -> TimeState:
+async def _step_message(running: RunningCluster) -> TimeState:
     """Lets the next message arrive, or else one be sent. It ends while the messages that follow are under way."""
-    control = TimeControl(session)
+    control = TimeControl(running)
     await control.stop()
-    messages = (await session.world.call("choices"))["messages"]
+    messages = (await running.world.call("choices"))["messages"]
     is_any_travelling = any(each["arrives"] is not None for each in messages)
     state = await control.step(MESSAGE if is_any_travelling else SENDING, within=_PATIENCE)
     return state if state.is_cut_short else with_events(await control.let_react(), *state.events[:1])
@@ -45,21 +44,21 @@ async def _undo(control: TimeControl) -> TimeState:
         raise UsageError(error.args[0], status=1) from None  # its remedy is an argument that no button has
 
 
-async def carry_out(session: Session, verb: str, text: str, patience: float = STEP_LIMIT) -> dict[str, str]:
-    """Does what `capstan time VERB TEXT` does. The page has a session of its own for this, since going back
-    ends a session. A step looks for a decision for `patience` seconds."""
-    control, words = TimeControl(session), [text] if text else []
+async def carry_out(running: RunningCluster, verb: str, text: str, patience: float = STEP_LIMIT) -> dict[str, str]:
+    """Does what `capstan time VERB TEXT` does. The page has a connection of its own for this, since going back
+    ends a connection. A step looks for a decision for `patience` seconds."""
+    control, words = TimeControl(running), [text] if text else []
     match verb:
         case "stop":
             state = await control.stop()
         case "run":
             state = await control.run(text or None)
         case "step":
-            state = await (_step_message(session) if text == MESSAGE else control.step(text, within=patience))
+            state = await (_step_message(running) if text == MESSAGE else control.step(text, within=patience))
         case "react":
             state = await control.let_react()
         case "until":
-            await run_until(session, text, STEP_LIMIT)
+            await run_until(running, text, STEP_LIMIT)
             state = await control.state()
         case "back" if text in (MESSAGE, DECISIONS):
             state = await control.back(text)
@@ -70,8 +69,8 @@ async def carry_out(session: Session, verb: str, text: str, patience: float = ST
         case "redo":
             state = await control.redo()
         case "compare":
-            return {"comparison": str(await control.compare()), "command": command_line(session.name, "time", verb)}
+            return {"comparison": str(await control.compare()), "command": command_line(running.name, "time", verb)}
         case _:
             raise UsageError("the time has no such control", place=verb[:80])
     parts = (*state.events, f"the cluster is {state}", *filter(None, [state.problem]))
-    return {"text": "; ".join(parts), "command": command_line(session.name, "time", verb, *words)}
+    return {"text": "; ".join(parts), "command": command_line(running.name, "time", verb, *words)}

@@ -33,8 +33,9 @@ from cluster._experiments.report.state_views import StateViews
 from cluster._experiments.scenario.model import ClusterShape, MemberShape
 from cluster._experiments.scenario.semantics import POD_ADDONS
 from cluster._kubernetes.api.federation import names
+from cluster._library.connection.cluster_folder import hides_faults
 from cluster._library.connection.context import LiveContext
-from cluster._library.connection.session import Session, hides_faults
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.explanation.stored_secrets import add_decided
 from cluster._library.simulation.choosing import Choosing
 from cluster._library.simulation.client.clock import on_clock, sleep_in_real_time
@@ -78,25 +79,30 @@ class Connection:
     `publish` is called with the time whenever the picture may have changed, and `on_end` when a click's fault ends."""
 
     def __init__(
-        self, session: Session, rpc: Rpc, picture: Picture, publish: Callable[[float], None], on_end: Callable[[], None]
+        self,
+        running: RunningCluster,
+        rpc: Rpc,
+        picture: Picture,
+        publish: Callable[[float], None],
+        on_end: Callable[[], None],
     ) -> None:
         assert isinstance(picture, WorldPicture)
-        self.session = session
+        self.running = running
         self.rpc = rpc
-        self.world = session.world
-        self.context = LiveContext(session)
+        self.world = running.world
+        self.context = LiveContext(running)
         self.strikes = Strikes(self.context, self.world, on_end)
         self.clients = Clients(self.context, picture)
-        more = (*HUB_KINDS, *POLICIES) if session.spec.federation else ()
-        client = None if session.spec.only else self.context.api_client(rpc)
+        more = (*HUB_KINDS, *POLICIES) if running.spec.federation else ()
+        client = None if running.spec.only else self.context.api_client(rpc)
         self._secrets = Secrets()
         """The server masks what this learns in all that it sends."""
-        self._secrets.add_records(session.spec)
-        add_decided(self._secrets, session.spec, self.world.layout)
+        self._secrets.add_records(running.spec)
+        add_decided(self._secrets, running.spec, self.world.layout)
         # A page with its own simulator has no server, and one more watch would change what its links repeat.
         learning = None if self.world.layout.control in IN_PROCESS else self._secrets
         self.watches = Watches(
-            client, picture, session.spec.timing, self.world.time, more, origin=self.world.time_origin, secrets=learning
+            client, picture, running.spec.timing, self.world.time, more, origin=self.world.time_origin, secrets=learning
         )
         sources = partial(self._sources, picture, self.context)
         self._requests = Requests(self.watches.cache, picture, self.world.layout.network, sources)
@@ -123,7 +129,7 @@ class Connection:
 
     @property
     def in_gym(self) -> bool:
-        return hides_faults(self.session.folder)
+        return hides_faults(self.running.folder)
 
     def shape(self) -> ClusterShape:
         """Returns a new cluster like this one, in which the simulator can repeat the clicks."""
@@ -232,7 +238,7 @@ class Connection:
     @property
     def _may_stand_still(self) -> bool:
         """Whether a question to a member that is not ready may get neither an answer nor its timeout."""
-        return self.session.is_simulated and not self._is_repeated
+        return self.running.is_simulated and not self._is_repeated
 
     async def _ask_members_briefly(self, group: asyncio.TaskGroup) -> None:
         """Waits for the members' first answers in real time. Later ones are still taken."""
@@ -267,7 +273,7 @@ class Connection:
 
     def _take_records(self, now: float) -> None:
         records = self._tail.read()
-        if self.session.spec.added:
+        if self.running.spec.added:
             self._secrets.add_decisions(records)
         self._picture.records(now, records)
         if self.time is not None:
@@ -282,7 +288,7 @@ class Connection:
         return bool(self.time["stopped"]) or (self.time["speed"] != FASTEST and float(self.time["speed"]) <= SLOW)
 
     def _renew(self) -> None:
-        if self.world.is_connected() and (time := simulated_time(self.session.folder)) is not None:
+        if self.world.is_connected() and (time := simulated_time(self.running.folder)) is not None:
             self._tail.follow(self._journals)
             self._take_records(time.seconds)
             self._publish(time.seconds)
@@ -303,7 +309,7 @@ class Connection:
                         picture.date_election(name, member["term"], time)
 
     def show_round(self) -> None:
-        self._picture.put("round", moves.standing(self.session.folder))
+        self._picture.put("round", moves.standing(self.running.folder))
 
     async def refresh(self) -> list[Fault]:
         """Ask the supervisor for processes and faults. Returns those in force."""
@@ -313,8 +319,8 @@ class Connection:
             faults, now, hosts = self.strikes.in_force(status), self.world.time(), status["hosts"]
         picture.concealed = self.in_gym
         picture.engine = self.context.spec.engine
-        cluster = {"name": self.session.name, "engine": picture.engine, "gym": picture.concealed}
-        if self.session.is_simulated:
+        cluster = {"name": self.running.name, "engine": picture.engine, "gym": picture.concealed}
+        if self.running.is_simulated:
             cluster["simulated"] = True
         if self.context.spec.store_alone:
             cluster["storeAlone"] = True
@@ -359,10 +365,10 @@ class Connection:
         with on_clock(None):
             while True:
                 self._is_outdated.clear()
-                if self._is_repeated or not self.session.is_simulated:
+                if self._is_repeated or not self.running.is_simulated:
                     self.look()
                 else:
-                    facts = await TimeControl(self.session).facts()
+                    facts = await TimeControl(self.running).facts()
                     self._take_time(facts, None if self.in_gym else await self.world.call("choices", page=True))
                 with suppress(TimeoutError):
                     async with asyncio.timeout(TICK):
@@ -371,9 +377,9 @@ class Connection:
     def look(self) -> None:
         """Renews the picture at once, or as soon as a simulator in another process has answered."""
         control = self.world.layout.control
-        if not self.session.is_simulated:
+        if not self.running.is_simulated:
             self._draw(self.world.time())
-        elif self._is_repeated:  # an answer on the session's own link would fire its timers before those of others
+        elif self._is_repeated:  # an answer on this connection's link would fire its timers before those of others
             facts = call_blocking(control, "time")
             self._take_time(facts, None if self.in_gym else call_blocking(control, "choices", page=True))
         else:
@@ -386,7 +392,7 @@ class Connection:
 
     def _worded(self, prospect: Mapping[str, Any]) -> dict[str, Any]:
         spec = self.context.spec
-        found = steering.shown(prospect, Choosing(self.session, self._secrets), is_slow=self._is_slow)
+        found = steering.shown(prospect, Choosing(self.running, self._secrets), is_slow=self._is_slow)
         return found | {"membersTick": spec.engine == "raft" and not spec.store_options.get("paper")}
 
     def _draw(self, now: float) -> None:
@@ -397,7 +403,7 @@ class Connection:
 
     async def follow(self, number: int) -> dict[str, Any]:
         """Returns a read or a write of the user's with its messages."""
-        choosing = Choosing(self.session, self._secrets)
+        choosing = Choosing(self.running, self._secrets)
         if self._is_repeated:
             answer = call_blocking(self.world.layout.control, "choices", follow=number)
         else:

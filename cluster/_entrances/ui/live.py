@@ -28,8 +28,9 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Step
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import name_of
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.connection.component_logs import ComponentLog
-from cluster._library.connection.session import Session, folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.injection.faults import heal_choices
 from cluster._library.messages.gym_rules import refuse_bodies_in_gym
 from cluster._library.objects.pods import container_of, kubelet_of
@@ -87,10 +88,10 @@ class Live:
                     raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
                 while repetition := await progress.long_repetition(self.layout.root):
                     self._blind(str(repetition))
-                async with Session.at(self.layout.root, observer=True, time="follows") as session:
-                    await self._follow_timeline(session)
-                    rpc = await session.rpc()
-                    self._connection = Connection(session, rpc, self.picture, self._publish, self.draft_changed)
+                async with RunningCluster.at(self.layout.root, observer=True, time="follows") as running:
+                    await self._follow_timeline(running)
+                    rpc = await running.rpc()
+                    self._connection = Connection(running, rpc, self.picture, self._publish, self.draft_changed)
                     if self._has_clients:
                         self._connection.clients.switch(True)
                     await self._connection.run()
@@ -122,9 +123,9 @@ class Live:
         if self._connection is not None and self._connection.time and self._connection.world.is_connected():
             self._connection.look()
 
-    async def _follow_timeline(self, session: Session) -> None:
+    async def _follow_timeline(self, running: RunningCluster) -> None:
         """Forgets what a simulated cluster has gone back from, and all if the clock is now another cluster's."""
-        facts = await TimeControl(session).facts() if session.is_simulated else None
+        facts = await TimeControl(running).facts() if running.is_simulated else None
         if not facts:
             self.shown_time = self.shown_steering = None
         before, self._timeline = self._timeline, (facts["started"], facts["other"]) if facts else None
@@ -138,7 +139,7 @@ class Live:
         self.history.go_back(max(0.0, since) if facts else 0.0)
         # An undo leaves the earlier clicks of its instant.
         has_clicks = any(each.time == since for each in self.draft.clicks)
-        left = {(each.since, each.text) for each in await TimeControl(session).actions()} if has_clicks else set()
+        left = {(each.since, each.text) for each in await TimeControl(running).actions()} if has_clicks else set()
         self.draft.clicks = [each for each in self.draft.clicks if each.time < since or (each.time, each.text) in left]
         self.draft_changed()
 
@@ -276,7 +277,7 @@ class Live:
         if connection.in_gym:
             ids = [id for id in ids if id in connection.strikes.active]
         commands: list[Command] = []
-        if not id and connection.session.is_simulated and not connection.in_gym:
+        if not id and connection.running.is_simulated and not connection.in_gym:
             ids = [each for each in ids if not each.startswith(f"{steering.FAULT}:")]
             if await heal_choices(connection.world):
                 commands.append(("time", "choose", "heal:", "all"))
@@ -316,7 +317,7 @@ class Live:
         body = {"namespace": namespace, "pod": name, "container": container, "tail": LOG_LINES}
         kubelet = in_world(_member or HUB, kubelet_of(pod))
         try:
-            await self.connection.session.require_running(kubelet)
+            await self.connection.running.require_running(kubelet)
             stream = self.connection.rpc.stream(kubelet, "kubelet.logs", body)
             async with asyncio.timeout(LOG_TIMEOUT), stream as chunks:
                 async for chunk in chunks:

@@ -24,7 +24,8 @@ from cluster._entrances.ui.clicks import command_line as clicks_command
 from cluster._entrances.ui.history import State, embedded, encode
 from cluster._entrances.ui.live import Live
 from cluster._experiments.scenario import files
-from cluster._library.connection.session import SPEC, Session, folder
+from cluster._library.connection.cluster_folder import SPEC, folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.simulation import progress
 from cluster._library.simulation.choosing import Choosing
 from cluster._library.simulation.control import TimeControl
@@ -258,13 +259,13 @@ class Operations:
         """Controls the time. `id` is the verb, `text` its argument, and `name` that of a scenario to be saved."""
         if body.id == "stop" and await progress.long_repetition(where := self.live(body.cluster).layout.root):
             progress.interrupt(where)
-        async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
+        async with RunningCluster.at(self.live(body.cluster).layout.root, observer=True, time="real") as running:
             if body.id != "save":
-                result = await cluster_time.carry_out(session, body.id, body.text, self._patience(body.cluster))
+                result = await cluster_time.carry_out(running, body.id, body.text, self._patience(body.cluster))
                 self.live(body.cluster).look()
                 return result
-            text = await TimeControl(session).scenario(_checked_name(body.name))
-        return _save_as_new(body.name, text, session.folder)
+            text = await TimeControl(running).scenario(_checked_name(body.name))
+        return _save_as_new(body.name, text, running.folder)
 
     def _patience(self, cluster: str) -> float:
         live = self.live(cluster)
@@ -273,12 +274,12 @@ class Operations:
 
     async def _choose(self, body: Body) -> dict[str, str]:
         """Makes the choice `text`. With `on`, the hosts of a stopped cluster then react to it."""
-        async with Session.at(self.live(body.cluster).layout.root, observer=True, time="real") as session:
-            sentence = await Choosing(session).make(body.text)
+        async with RunningCluster.at(self.live(body.cluster).layout.root, observer=True, time="real") as running:
+            sentence = await Choosing(running).make(body.text)
             if body.on:
-                await TimeControl(session).let_react()
+                await TimeControl(running).let_react()
                 self.live(body.cluster).look()
-            return {"text": sentence, "command": clicks_command(session.name, "time", "choose", *body.text.split())}
+            return {"text": sentence, "command": clicks_command(running.name, "time", "choose", *body.text.split())}
 
     async def _switch_clients(self, body: Body) -> None:
         self.live(body.cluster).connection.clients.switch(body.on)
@@ -295,7 +296,7 @@ class Operations:
     async def _play(self, body: Body) -> dict[str, Any]:
         """Makes the move `id` in the gym. `name` is a cause or a part, and `text` has the places."""
         connection = self.live(body.cluster).connection
-        where = connection.session.folder
+        where = connection.running.folder
         match body.id:
             case "check":
                 move = await moves.check(where, moves.WITHIN)
@@ -353,7 +354,7 @@ class Operations:
 
         live = self.live(body.cluster)
         connection = live.connection
-        refuse_gym(connection.session.folder)
+        refuse_gym(connection.running.folder)
         if await connection.refresh():
             raise UsageError("a fault is in force, which would spoil the answer", remedy="press Heal all first")
         job = await self.runs.survive(live.name, body.faults, connection.world.time())

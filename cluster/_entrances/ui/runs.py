@@ -20,7 +20,7 @@ from typing import Any
 from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import TYPED_VARIABLE, command_line, program
-from cluster._base.state_folder import RUNS
+from cluster._base.state_folder import RUNS, STATE
 from cluster._entrances.ui import verifying
 from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import read_click
@@ -38,8 +38,7 @@ from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
-from cluster._library.connection.session import STATE
-from cluster._library.connection.session import folder as cluster_folder
+from cluster._library.connection.cluster_folder import folder as cluster_folder
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.experiments.runs import COMPARISON, load_run, replaying
 from cluster._survive.command.request import survive_in_cluster

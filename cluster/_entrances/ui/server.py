@@ -23,7 +23,7 @@ from cluster._entrances.ui.history import encode
 from cluster._entrances.ui.live import Live
 from cluster._entrances.ui.operations import Body, Operations
 from cluster._entrances.ui.stream import send_changes
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.experiments.runs import COMPARISON, PAGE
 from cluster._library.output_filter import OutputFilter
 
@@ -68,8 +68,8 @@ class Server:
         live.open()
         while "cluster" not in live.picture.values and not live.picture.values.get("problem"):  # noqa: ASYNC110
             await asyncio.sleep(0.01)
-        async with Session.at(live.layout.root, observer=True, time="real") as session:
-            await reach_first_stop(session, lesson)
+        async with RunningCluster.at(live.layout.root, observer=True, time="real") as running:
+            await reach_first_stop(running, lesson)
 
     def _notify(self) -> None:
         for changed in self._pages.values():

@@ -25,15 +25,15 @@ from cluster._library.simulation.noting import note_boot
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
 from cluster._world.faults import NODE_RULES, Rule
 from cluster._world.held_faults.listing import faults_in
+from cluster._world.proc.remote_world import RemoteWorld
 from cluster._world.proc.supervisor.control_protocol import STATES
-from cluster._world.proc.world import ProcWorld
 
 OWN = "this page"
 _COMMAND_THAT_ENDS = {spec.ends: name for name, spec in ACTIONS.items() if spec.ends}
 """Maps the state of a host or a machine to the command that ends it."""
 
 Status = Mapping[str, Any]
-"""`ProcWorld.status`."""
+"""`RemoteWorld.status`."""
 Command = tuple[str, ...]
 
 
@@ -54,7 +54,7 @@ class Strikes:
 
     `lock` is held while the cluster and `active` disagree. `on_end` is called when a click's fault has ended."""
 
-    def __init__(self, context: LiveContext, world: ProcWorld, on_end: Callable[[], None]) -> None:
+    def __init__(self, context: LiveContext, world: RemoteWorld, on_end: Callable[[], None]) -> None:
         self.active: dict[str, Strike] = {}
         self.lock = asyncio.Lock()
         self._world = world
@@ -105,7 +105,7 @@ class Strikes:
         if what == "held":
             for row in (await self._world.status())["held"]:
                 if row["id"] == name:
-                    await listing.heal_row(self._context.session, row)
+                    await listing.heal_row(self._context.running, row)
             return [("heal", name)]
         if what == steering.FAULT:
             return await self._end_choice(name)
@@ -122,7 +122,7 @@ class Strikes:
     async def _end_choice(self, id: str) -> list[Command]:
         for row in (await self._world.status()).get("choices", ()):
             if row["id"] == id:
-                await Choosing(self._context.session).make(row["end"])
+                await Choosing(self._context.running).make(row["end"])
                 return [("time", "choose", *row["end"].split())]
         raise UsageError("this fault is over already")
 

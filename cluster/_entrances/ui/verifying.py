@@ -10,7 +10,7 @@ from cluster._base.printable import printable
 from cluster._entrances.ui.why import Question, ask_cluster
 from cluster._experiments.why.answer import Answer, Difference, Replay
 from cluster._experiments.why.formats import replay_lines
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.explanation.why import ask, evidence_in_folder
 
 _CORRECTING = ("withdrawn", "found", "redundant")

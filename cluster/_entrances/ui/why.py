@@ -13,7 +13,7 @@ from cluster._experiments.report.chains import Chain, chain_of
 from cluster._experiments.why.answer import Answer
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.subjects import as_typed
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.explanation.why import evidence_in_folder, evidence_in_run
 from cluster._library.simulation.files import is_simulated
 

@@ -44,9 +44,9 @@ class HostNotes:
             world.network.note_watchers.append(self._take)
         else:
             from cluster._world.proc.journal_follower import JournalFollower  # a browser's Python could not import it
-            from cluster._world.proc.world import ProcWorld
+            from cluster._world.proc.remote_world import RemoteWorld
 
-            assert isinstance(world, ProcWorld)  # a federation takes no added hosts
+            assert isinstance(world, RemoteWorld)  # a federation takes no added hosts
             is_read = _may_tell_of_states if with_members else _may_tell_of_added_hosts
             self._follower = JournalFollower(world.layout.root / "journal", is_read)
 

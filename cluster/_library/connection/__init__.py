@@ -1,4 +1,4 @@
-"""A cluster that is up. `session.Session` reaches its world, and `RunningCluster` is the one object for it.
+"""A cluster that is up. `cluster_folder` finds it, and `RunningCluster` is the one object for it.
 
 The Python API is that object's public face, so whatever only Capstan needs goes here and not into the API.
 """

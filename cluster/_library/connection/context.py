@@ -16,7 +16,8 @@ from cluster._experiments.execution.standing import StandingContext
 from cluster._experiments.scenario.model import ClusterShape
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import Placement, placements, store_machines, workers
-from cluster._library.connection.session import SPEC, Session, load_spec, save_spec
+from cluster._library.connection.cluster_folder import SPEC, load_spec, save_spec
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.injection.fault_list import beside_hosts
 from cluster._library.simulation.noting import note_spec
 from cluster._world.host import Address
@@ -61,39 +62,39 @@ class SimulatedContext(StandingContext):
 class LiveContext(StandingContext):
     """Follows the cluster's file, which other commands change too, and writes its own changes there."""
 
-    def __init__(self, session: Session, seed: int = 0) -> None:
+    def __init__(self, running: RunningCluster, seed: int = 0) -> None:
         from cluster._library.lifecycle.boot import worker_folders
 
         # A simulator in another process is as far out of an action's reach as processes are.
-        paths = None if session.is_simulated else worker_folders(session.folder, session.world)
-        super().__init__(session.world, session.spec, seed, RunEnvironment("proc", session.spec, paths))
-        self.session = session
-        self._saved = session.spec
+        paths = None if running.is_simulated else worker_folders(running.folder, running.world)
+        super().__init__(running.world, running.spec, seed, RunEnvironment("proc", running.spec, paths))
+        self.running = running
+        self._saved = running.spec
         self._names: dict[Address, Address] = {}
-        self._adopt(session.spec)
+        self._adopt(running.spec)
 
     async def connect(self, name: Address, machine: str) -> Rpc:
         if name == OBSERVER:
-            return await self.session.rpc()
-        return await super().connect(self._names.setdefault(name, self.session.world.unique(name)), machine)
+            return await self.running.rpc()
+        return await super().connect(self._names.setdefault(name, self.running.world.unique(name)), machine)
 
     async def client(self) -> Client:
-        return await self.session.client()
+        return await self.running.client()
 
     def reload(self) -> None:
         """Takes over the members and workers that other commands have added or removed."""
-        self._adopt(load_spec(self.session.folder))
+        self._adopt(load_spec(self.running.folder))
 
     def _adopt(self, spec: ClusterSpec) -> None:
         from cluster._library.lifecycle.boot import member_environments
 
         if spec.stores != self._saved.stores:
             self.connected_store = None  # none of the members that it knows may be left
-        self.spec = self._saved = self.session.spec = spec
+        self.spec = self._saved = self.running.spec = spec
         self.workers = dict.fromkeys(workers(spec))
         self.workers_ever |= self.workers
         if spec.federation is not None:
-            _set_members(self, member_environments(self.session.folder, self.session.world))
+            _set_members(self, member_environments(self.running.folder, self.running.world))
 
     async def shape(self) -> ClusterShape:
         shape_of_hosts = await super().shape()
@@ -113,7 +114,7 @@ class LiveContext(StandingContext):
         """Changes the cluster's file, which no other command writes meanwhile."""
         from cluster._library.lifecycle.certificates import PKI, make_identities
 
-        where, before = self.session.folder, self._saved
+        where, before = self.running.folder, self._saved
         lock = os.open(where, os.O_RDONLY)
         try:
             fcntl.flock(lock, fcntl.LOCK_EX)
@@ -121,7 +122,7 @@ class LiveContext(StandingContext):
             save_spec(where, self.spec)
             note_spec(self.world, where / SPEC)
             # A simulated cluster has certificates only for kubectl, so one in a browser has none.
-            has_certificates = not self.session.is_simulated or (where / PKI).exists()
+            has_certificates = not self.running.is_simulated or (where / PKI).exists()
             if has_certificates and set(workers(self.spec)) - set(workers(before)):
                 make_identities(where, self.spec)
         finally:
@@ -138,13 +139,13 @@ class LiveContext(StandingContext):
         return super().find_backup(cluster, name) or read_named(self._folder_of(cluster), name)
 
     def _folder_of(self, cluster: str) -> Path:
-        return self.session.folder if cluster == self.cluster else self.session.world.layout.members()[cluster].root
+        return self.running.folder if cluster == self.cluster else self.running.world.layout.members()[cluster].root
 
     async def boot_anew(self, placed: Placement) -> None:
         from cluster._library.lifecycle.startup import wait_started
 
         await self.world.restart(placed.name)  # `_configure` has renewed what it starts with
-        await wait_started(self.session, [placed.name])
+        await wait_started(self.running, [placed.name])
 
     def _merged(self, spec: ClusterSpec) -> ClusterSpec:
         """Returns `spec`, which another command may have written meanwhile, with the changes of this context."""
@@ -159,9 +160,9 @@ class LiveContext(StandingContext):
         """Renews what members and apiservers start with after a restart. While they run, they ask the store."""
         from cluster._library.lifecycle.boot import folders
 
-        world = self.session.world
+        world = self.running.world
         hosts = await world.host_statuses()
-        for placed in placements(self.spec, self.environment.folders and folders(self.session.folder, world)):
+        for placed in placements(self.spec, self.environment.folders and folders(self.running.folder, world)):
             if placed.component in ("store", "apiserver") and placed.name in hosts:
                 config = dict(placed.spec.config)
                 await world.call("configure", name=placed.name, target=placed.spec.target, config=config)

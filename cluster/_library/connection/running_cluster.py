@@ -1,46 +1,52 @@
-"""The state of a running cluster, and the operations on it that are no part of the public API.
+"""The one object through which commands, the live page, the Python API and the pytest fixture reach a cluster.
 
-`handle.AsyncCluster` holds a `RunningCluster` privately. Commands, federations and the pytest fixture use it directly.
+`handle.AsyncCluster` is its public face, so whatever only Capstan needs goes here. Every command imports this module,
+which therefore imports contexts, actions and the code that boots a cluster only where it uses them.
 """
 
 import asyncio
 import os
-import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import AbstractContextManager, asynccontextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, AsyncExitStack, asynccontextmanager, nullcontext, suppress
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol, Self
+from typing import TYPE_CHECKING, Any, Literal, Protocol, Self
 
-from cluster._base import compiled
-from cluster._base.config import ClusterSpec
+from cluster._base.config import ClusterSpec, Etcd
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution.cluster_hosts import Boot, ready_timeout, wait_nodes_ready
-from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.nemesis.action import ActionResult
-from cluster._experiments.execution.timer_phases import SHARED, TimerPhases, cluster_periods
 from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import nodes, placements
-from cluster._library.connection.context import LiveContext, SimulatedContext
-from cluster._library.connection.host_output import mask_secrets
-from cluster._library.connection.session import Session, folder, nearest
-from cluster._library.injection.custody import SharedCustody
-from cluster._library.lifecycle.subfolders import refuse_from_below
+from cluster._kubernetes.topology import apiservers, etcd_of, members, nodes, placements
+from cluster._library.connection.cluster_folder import folder, load_spec, nearest, suggest
 from cluster._library.notices import notice
-from cluster._world.interface import World
+from cluster._library.simulation.files import is_simulated
+from cluster._world.proc.layout import Layout
+from cluster._world.rpc import Rpc
 
 if TYPE_CHECKING:
+    from cluster._experiments.execution.context import RunContext
     from cluster._experiments.execution.injector import Entry, Injector
+    from cluster._experiments.execution.nemesis.action import ActionResult
     from cluster._experiments.execution.run_log import RunLog
+    from cluster._experiments.execution.timer_phases import TimerPhases
     from cluster._experiments.scenario.model import Scenario
     from cluster._library.injection.strike import OnFault
     from cluster._library.lifecycle import boot
     from cluster._library.lifecycle.keeper import Keeper
+    from cluster._world.proc.remote_world import RemoteWorld
     from cluster._world.sim import SimWorld
+    from store.engines import Store
 
 PathLike = str | os.PathLike[str]
 TIMEOUT = 60.0
 """Seconds for which `wait` waits by default."""
+CLIENT_MACHINE = "client"
+"""The machine that commands run on: outside of the cluster, so that no partition between its machines cuts it off."""
+API_TIMEOUT = 5.0
+"""Timeout, in seconds, of one request to an apiserver."""
+
+TimeUse = Literal["drives", "follows", "looks", "real"]
+"""What the timers of an `async with` block do while a simulated cluster is stopped: they move it, wait for it, or run
+out without it. All three are on the cluster's clock while it runs, and `real` ones never are."""
 
 
 class HeldFault(Protocol):
@@ -52,17 +58,97 @@ class HeldFault(Protocol):
 
 
 class RunningCluster:
-    """A cluster of processes or a simulated one, with the faults that its user holds and the way in which it ends."""
+    """A cluster that is up: its world, clients of its API and store, the faults that its user holds, and its end.
 
-    def __init__(self, context: RunContext, *, attends: bool = True) -> None:
-        self.context = context
-        context.custody = SharedCustody(context.world, attends=attends)
+        async with RunningCluster.named("dev") as running:
+            pods = await (await running.client()).list("Pod")
+
+    `source` is the folder of a cluster that another process runs, or the context of one that is simulated in this
+    process. The latter has no folder and needs no connection, so its world and clients are those of its `context`.
+    An `observer` injects faults or watches them, so no fault applies to its own requests."""
+
+    def __init__(self, source: Path | RunContext, *, observer: bool = False, time: TimeUse = "drives") -> None:
         self.faults: list[HeldFault] = []
-        self._started_here = self._closed = False
+        self._observer, self._time = observer, time
+        self._is_command = self._started_here = self._closed = False
         self._keeper: Keeper | None = None
         self._found_from: Path | None = None
+        self._stack, self._joining = AsyncExitStack(), asyncio.Lock()
+        self._folder: Path | None = None
+        self._world: RemoteWorld | None = None
+        self._rpc: Rpc | None = None
+        self._client: Client | None = None
+        self._store: Store | None = None
+        if isinstance(source, Path):
+            self._folder, self._spec, self.is_simulated = source, load_spec(source), is_simulated(source)
+        else:
+            self.is_simulated = True
+            self._use_context(source, attends=True)
 
     # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
+
+    @classmethod
+    def at(cls, where: Path, *, observer: bool = False, time: TimeUse = "drives") -> Self:
+        """Returns the cluster in this folder. `async with` connects to it, and leaves it and its faults as they are."""
+        return cls(folder(where.name, where.parent.parent), observer=observer, time=time)
+
+    @classmethod
+    def named(cls, name: str, *, observer: bool = False, time: TimeUse = "drives") -> Self:
+        """As `at`, for a command: it takes the nearest cluster of that name, and says if its time is left stopped."""
+        cluster = cls(nearest(name), observer=observer, time=time)
+        cluster._is_command = True
+        return cluster
+
+    async def __aenter__(self) -> Self:
+        self._use_world(await self._connect_world())
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self._stack.aclose()
+
+    async def _connect_world(self) -> RemoteWorld:
+        from cluster._world.proc.launch import is_running
+
+        try:
+            return await connect_world(self.folder)
+        except UsageError:
+            if is_running(Layout.of(self.folder)):
+                raise
+            remedy = f"start it with {suggest(self.folder, 'up --world sim' if self.is_simulated else 'up')}"
+            raise UsageError("no cluster is up here", place=str(self.folder), remedy=remedy, status=1) from None
+
+    def _use_world(self, world: RemoteWorld) -> None:
+        self._world, self._rpc, self._client, self._store = world, None, None, None
+        self._stack.push_async_callback(world.close)
+        if self._time != "real" and self.is_simulated:
+            self._enter_cluster_time()
+
+    def _enter_cluster_time(self) -> None:
+        from cluster._library.simulation.client.world import SimulatedWorld
+
+        world = self.world
+        assert isinstance(world, SimulatedWorld)
+        world.link.only_looks = self._time == "looks"
+        self._stack.enter_context(world.in_cluster_time(drives=self._time == "drives"))
+
+        def say_if_stopped(began: float) -> None:
+            if words := world.describe_stop(began):
+                notice(f"note: {words}; {suggest(self.folder, 'time run')} lets it go on")
+
+        if self._is_command and self._time != "follows":
+            self._stack.callback(say_if_stopped, world.time())
+
+    def _use_context(self, context: RunContext, *, attends: bool) -> None:
+        from cluster._library.injection.custody import SharedCustody
+
+        self.context = context
+        context.custody = SharedCustody(context.world, attends=attends)
+
+    def prepare_actions(self, seed: int = 0, *, attends: bool = True) -> None:
+        """Gives a connected cluster the `context` that faults and other actions need, and most commands do without."""
+        from cluster._library.connection.context import LiveContext
+
+        self._use_context(LiveContext(self, seed), attends=attends)
 
     @classmethod
     async def start(cls, where: Path, keeper: Keeper | None, plan: Callable[[Path], Awaitable[boot.Boot]]) -> Self:
@@ -82,7 +168,9 @@ class RunningCluster:
     @classmethod
     async def connect(cls, name: str, directory: PathLike) -> Self:
         start = Path.cwd() / directory
-        cluster = cls(await _connected(nearest(name, start)))
+        cluster = cls(nearest(name, start), observer=True, time="real")
+        await cluster.__aenter__()
+        cluster.prepare_actions()
         cluster._found_from = start
         await cluster._try_client()
         return cluster
@@ -93,21 +181,29 @@ class RunningCluster:
 
     async def reconnect(self) -> None:
         """Goes on with a simulated cluster that has gone back."""
-        earlier = self.session
-        self.context = await _connected(earlier.folder)
-        self.context.custody = SharedCustody(self.context.world)
-        vars(self).pop("injector", None)
-        await earlier.__aexit__(None, None, None)
+        spec = load_spec(self.folder)
+        world = await self._connect_world()
+        async with self._stack.pop_all():  # it closes the earlier connection
+            self._spec = spec
+            self._use_world(world)
+            self.prepare_actions()
+            vars(self).pop("injector", None)
         if self.spec.masters == 1:  # else it would ask the members, and so add to what was just repeated
             await self._try_client()
 
     def in_cluster_time(self) -> AbstractContextManager[None]:
         """Each call of the Python API is such a block, for which a stopped cluster moves."""
-        return self.session.world.in_cluster_time() if isinstance(self.context, LiveContext) else nullcontext()
+        return self.world.in_cluster_time() if self.has_folder else nullcontext()
 
     @classmethod
-    async def simulated(cls, world: SimWorld, spec: ClusterSpec, phases: TimerPhases = SHARED) -> Self:
+    async def simulated(cls, world: SimWorld, spec: ClusterSpec, phases: TimerPhases | None = None) -> Self:
         """Starts a cluster in a simulated world, and waits until it serves."""
+        from cluster._experiments.execution.cluster_hosts import Boot, ready_timeout, wait_nodes_ready
+        from cluster._experiments.execution.timer_phases import SHARED, cluster_periods
+        from cluster._library.connection.context import SimulatedContext
+        from cluster._library.connection.host_output import mask_secrets
+
+        phases = SHARED if phases is None else phases
         mask_secrets(world, spec)
         cluster = cls(SimulatedContext(world, spec, world.seed))
         cluster.context.timer_phases = phases
@@ -143,6 +239,8 @@ class RunningCluster:
 
     def check_may_delete(self, *words: str) -> None:
         """Raises UsageError if `connect` has found the cluster above its folder. `words` are the command that may."""
+        from cluster._library.lifecycle.subfolders import refuse_from_below
+
         if self._found_from is not None:
             refuse_from_below(self.folder, *words, start=self._found_from)
 
@@ -164,15 +262,15 @@ class RunningCluster:
             keeper, self._keeper, self._started_here = self._keeper, None, False
             if keeper is not None:
                 await asyncio.to_thread(keeper.remove_now)
-            elif self._is_up() or (wipe and isinstance(self.context, LiveContext) and self.folder.exists()):
+            elif self._is_up() or (wipe and self.has_folder and self.folder.exists()):
                 await asyncio.to_thread(boot.stop, self.folder, wipe=wipe)
 
     def _is_up(self) -> bool:
-        return isinstance(self.context, LiveContext) and self.session.world.layout.is_up()
+        return self.has_folder and self.world.layout.is_up()
 
     def was_stopped(self) -> bool:
         """Returns whether the processes that it has connected to have ended, and with them all their faults."""
-        return isinstance(self.context, LiveContext) and self.session.world.has_lost_supervisor()
+        return self.has_folder and self.world.has_lost_supervisor()
 
     def is_usable(self) -> bool:
         return not self._closed and not self.was_stopped()
@@ -183,8 +281,7 @@ class RunningCluster:
                 for fault in self.faults:
                     await fault.hits()
             self._closed = True
-            if isinstance(self.context, LiveContext):
-                await self.session.__aexit__(None, None, None)
+            await self._stack.aclose()
 
     # ── what it is ───────────────────────────────────────────────────────────────────────────────────────────
 
@@ -201,39 +298,113 @@ class RunningCluster:
         if self._closed:
             raise UsageError("the cluster was closed", remedy="use it inside of its `with` block", status=1)
         if self.was_stopped():
-            what = "stopped or set back" if self.session.is_simulated else "stopped"
+            what = "stopped or set back" if self.is_simulated else "stopped"
             raise UsageError(f"the cluster was {what} from outside", remedy="once it is up, connect anew", status=1)
         return self.context
 
     @property
-    def session(self) -> Session:
-        if not isinstance(self.context, LiveContext):
-            remedy = 'start one with `Cluster.up()`, or with `Cluster.up(world="sim")` to keep virtual time'
-            raise UsageError("a simulated cluster has no files and no address", remedy=remedy)
-        return self.context.session
-
-    @property
-    def session_or_world(self) -> Session | World:
-        """What lists and heals the faults of a cluster that can still be used. A simulated one has no session."""
-        return self.session if isinstance(self.live, LiveContext) else self.live.world
-
-    @property
-    def spec(self) -> ClusterSpec:
-        return self.context.spec
+    def has_folder(self) -> bool:
+        """Whether another process runs the cluster. Otherwise `folder`, `world` and the clients raise UsageError."""
+        return self._folder is not None
 
     @property
     def folder(self) -> Path:
-        return self.session.folder
+        if self._folder is None:
+            raise _only_in_this_process()
+        return self._folder
+
+    @property
+    def name(self) -> str:
+        return self.folder.name
+
+    @property
+    def world(self) -> RemoteWorld:
+        if not self.has_folder:
+            raise _only_in_this_process()
+        assert self._world is not None
+        return self._world
+
+    @property
+    def spec(self) -> ClusterSpec:
+        return self._spec if self.has_folder else self.context.spec
+
+    @spec.setter
+    def spec(self, saved: ClusterSpec) -> None:
+        self._spec = saved
 
     @property
     def directory(self) -> Path:
         return self.folder.parent.parent
+
+    # ── clients ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def rpc(self) -> Rpc:
+        """This command's connection to the message bus."""
+        async with self._joining:
+            if self._rpc is None:
+                name, machine = ("observer", "observer") if self._observer else ("cli", CLIENT_MACHINE)
+                host = await self.world.join(self.world.unique(name), machine)
+                self._rpc = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
+        return self._rpc
+
+    async def client(self) -> Client:
+        """A client of the apiservers that run, those first that reach the store's leader. UsageError if none runs."""
+        if self._client is None:
+            servers = await self._servers()
+            if self._observer:  # it may outlast the faults that keep the others down
+                servers += [name for name in apiservers(self.spec) if name not in servers]
+            self._client = Client(await self.rpc(), servers, timeout=API_TIMEOUT, user="admin")
+        return self._client
+
+    @property
+    def etcd(self) -> Etcd | None:
+        return etcd_of(self.spec, str(self.folder / "pki"))
+
+    async def store(self) -> Store:
+        """A client of the store's members."""
+        self._require_store()
+        if self._store is None:
+            from store.engines import engine
+
+            self._store = engine(self.spec.engine, self.etcd).client(await self.rpc(), members(self.spec), None)
+        return self._store
+
+    def _require_store(self) -> None:
+        if not self.spec.has_store:
+            remedy = "`logs --component NAME` shows a host's log; for objects, start another cluster without --only"
+            raise UsageError("this cluster has added hosts alone, and no store or API", place=self.name, remedy=remedy)
+
+    async def _servers(self) -> list[str]:
+        self._require_store()
+        if self.spec.only:
+            remedy = (
+                f"{suggest(self.folder, 'store status')} shows it; for objects, start another cluster without --only"
+            )
+            raise UsageError("this cluster is the store alone, and has no API", place=self.name, remedy=remedy)
+        status = await self.world.status()
+        hosts = status["hosts"]
+        running = [a for a in apiservers(self.spec) if hosts.get(a, {}).get("state") == "running"]
+        if not running:
+            remedy = suggest(self.folder, "restart apiserver-0")
+            raise UsageError("no apiserver runs", place=self.name, remedy=remedy, status=1)
+        if len(running) == 1 or not status["rules"]:
+            return running
+        from cluster._library.connection.apiserver_order import best_first
+
+        return await best_first(self, running, hosts)
+
+    async def require_running(self, host: str) -> None:
+        """UsageError if `host` cannot answer, at once instead of after a timeout."""
+        state = (await self.world.call("hosts")).get(host, {}).get("state", "gone")
+        if state != "running":
+            raise UsageError(f"{host} does not run ({state})", remedy=f"see {suggest(self.folder, 'status')}", status=1)
 
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
     async def inject(self, entry: Entry, place: str) -> ActionResult:
         """Carries out an entry, and leaves its fault in force even when this object is closed."""
         from cluster._experiments.execution.injector import out_of_reach
+        from cluster._library.connection.context import SimulatedContext
 
         self.live  # noqa: B018  (UsageError if it is closed)
         result = await self.injector.inject(entry, place)
@@ -266,21 +437,34 @@ class RunningCluster:
         return await strike(self.live, scenario, seed, on_fault)
 
 
-async def _connected(where: Path) -> LiveContext:
-    return LiveContext(await Session.at(where, observer=True, time="real").__aenter__())
+def _only_in_this_process() -> UsageError:
+    remedy = 'start one with `Cluster.up()`, or with `Cluster.up(world="sim")` to keep virtual time'
+    return UsageError("a simulated cluster has no files and no address", remedy=remedy)
 
 
-async def run_until(session: Session, condition: str, within: float) -> None:
+async def connect_world(where: Path) -> RemoteWorld:
+    """Returns the world of the cluster that is up in a folder. Raises UsageError if there is none."""
+    if is_simulated(where):
+        from cluster._library.simulation.client.world import SimulatedWorld
+
+        return await SimulatedWorld.connect(where)
+    from cluster._world.proc.world import ProcWorld
+
+    return await ProcWorld.connect(where)
+
+
+async def run_until(running: RunningCluster, condition: str, within: float) -> None:
     """Stops a simulated cluster, and moves it until a condition holds. Raises UsageError with what was seen instead."""
     from cluster._experiments.execution.injector import Injector
+    from cluster._library.connection.context import LiveContext
     from cluster._library.connection.waiting import wait_for
     from cluster._library.simulation.client.world import SimulatedWorld
     from cluster._library.simulation.files import seconds_text
 
-    injector = Injector(LiveContext(session))
+    injector = Injector(LiveContext(running))
     await injector.read({"await": condition}, "until")  # a mistake must not stop the cluster
-    await session.world.call("stop")
-    world = session.world
+    await running.world.call("stop")
+    world = running.world
     assert isinstance(world, SimulatedWorld)
     halted = asyncio.get_running_loop().create_future()
     world.on_halt = lambda: None if halted.done() else halted.set_result(None)
@@ -305,10 +489,10 @@ async def run_until(session: Session, condition: str, within: float) -> None:
 @asynccontextmanager
 async def opened(name: str, seed: int = 0, typed: str = "") -> AsyncIterator[RunningCluster]:
     """Gives a command the nearest cluster of that name. What the command injects stays in force."""
-    async with Session(name, observer=True) as session:
-        context = LiveContext(session, seed)
-        context.typed = typed
-        yield RunningCluster(context, attends=False)
+    async with RunningCluster.named(name, observer=True) as running:
+        running.prepare_actions(seed, attends=False)
+        running.context.typed = typed
+        yield running
 
 
 def warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
@@ -320,6 +504,8 @@ def warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
 
 def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
     """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
+    import tempfile
+
     from cluster._library.lifecycle.keeper import Keeper
 
     if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
@@ -333,6 +519,7 @@ def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | 
 
 
 async def plan_boot(where: Path, flags: Mapping[str, Any]) -> boot.Boot:
+    from cluster._base import compiled
     from cluster._library.lifecycle import boot
 
     try:

@@ -5,17 +5,17 @@ from typing import Protocol, cast
 from cluster._base.config import ONE_HISTORY
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.membership import needs_raft
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from store.client.admin import AdminClient
 from store.client.client import LeaseInfo, StoreClient
 
 
-async def raft_only(session: Session, place: str) -> tuple[StoreClient, AdminClient]:
+async def raft_only(running: RunningCluster, place: str) -> tuple[StoreClient, AdminClient]:
     """Clients for engine raft. UsageError for another engine: its members cannot be changed here."""
-    store = await session.store()
-    if session.spec.engine != "raft" or not isinstance(store, StoreClient):
-        raise needs_raft(session.spec.engine, place)
-    return store, AdminClient(await session.rpc(), store.router)
+    store = await running.store()
+    if running.spec.engine != "raft" or not isinstance(store, StoreClient):
+        raise needs_raft(running.spec.engine, place)
+    return store, AdminClient(await running.rpc(), store.router)
 
 
 SAME_REVISIONS = ONE_HISTORY
@@ -38,11 +38,11 @@ class MaintenanceClient(Protocol):
     async def leases(self, *, timeout: float | None = None) -> tuple[tuple[int, int], ...]: ...
 
 
-async def maintenance_client(session: Session) -> MaintenanceClient:
-    if session.spec.engine not in SAME_REVISIONS:
+async def maintenance_client(running: RunningCluster) -> MaintenanceClient:
+    if running.spec.engine not in SAME_REVISIONS:
         raise UsageError(
-            f"engine {session.spec.engine} has neither leases nor alarms",
+            f"engine {running.spec.engine} has neither leases nor alarms",
             place="store",
             remedy="a cluster of `up --store raft or etcd`",
         )
-    return cast(MaintenanceClient, await session.store())
+    return cast(MaintenanceClient, await running.store())

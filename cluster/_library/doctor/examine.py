@@ -8,8 +8,9 @@ from pathlib import Path
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
+from cluster._library.connection.cluster_folder import SPEC, has_run, load_spec, suggest
 from cluster._library.connection.policies import why_not_enforced
-from cluster._library.connection.session import SPEC, Session, has_run, load_spec, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.doctor import running
 from cluster._library.doctor.blocked import check_blocked
 from cluster._library.doctor.finding import Finding
@@ -132,16 +133,16 @@ async def _examine_members(hub: Layout, known: Collection[str]) -> list[Finding]
 async def _examine_running(where: Path, found: list[Finding], lost: Collection[str]) -> None:
     """Adds to `found`, but not the effects of what is known from the disks. `lost`: members without a good one."""
     known = {finding.area for finding in found if finding.level == "error"}
-    async with Session.at(where) as session:
-        status = await current_status(session)
+    async with RunningCluster.at(where) as connected:
+        status = await current_status(connected)
         others = {**status, "hosts": {name: host for name, host in status["hosts"].items() if name not in lost}}
-        found += [*running.check_failures(session.folder, others), *running.check_faults(session.folder, status)]
-        if not session.is_simulated:
-            found += check_ports(session.spec, [name for name, host in status["hosts"].items() if host["pid"]])
-            found += check_starvation(session.folder, status)
+        found += [*running.check_failures(connected.folder, others), *running.check_faults(connected.folder, status)]
+        if not connected.is_simulated:
+            found += check_ports(connected.spec, [name for name, host in status["hosts"].items() if host["pid"]])
+            found += check_starvation(connected.folder, status)
             found += check_interception(await why_not_enforced(where))
             found += check_blocked(await blocked_ports(Layout.of(where)))
         if "store" not in known:
-            found += await running.check_store(session, status)
+            found += await running.check_store(connected, status)
         if "secrets" not in known:
-            found += await running.check_unreadable(session, status, running.PATIENCE)
+            found += await running.check_unreadable(connected, status, running.PATIENCE)

@@ -11,7 +11,7 @@ from pathlib import Path
 from cluster._base.address_plan import LOOPBACK, PRIVATE, is_private
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
-from cluster._library.connection.session import SPEC, SPEC_COPY, load_spec, save_spec, suggest
+from cluster._library.connection.cluster_folder import SPEC, SPEC_COPY, load_spec, save_spec, suggest
 from cluster._library.doctor.finding import Finding, some
 from cluster._library.lifecycle.certificates import KUBECONFIG, PKI
 from cluster._library.spec import audit_policy

@@ -12,7 +12,7 @@ from cluster._base.listing import matching
 from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, SERVICE_ACCOUNT_KEY, CertificateStore
 from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.pki.token_keys import TokenKeys
-from cluster._library.connection.session import suggest
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.doctor.finding import Finding, some
 from cluster._library.lifecycle.certificates import KUBECONFIG, PKI, certificate_requests, write_kubeconfig
 from cluster._world.proc.layout import Layout

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
-from cluster._library.connection.session import suggest
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.doctor.finding import Finding, some
 from cluster._library.doctor.membership import when_down
 from cluster._library.lifecycle.certificates import PKI

@@ -8,7 +8,7 @@ from functools import partial
 from cluster._base.addresses import MASTERS
 from cluster._base.config import ClusterSpec, labs_in
 from cluster._kubernetes.topology import members, store_machines
-from cluster._library.connection.session import SPEC, save_spec, suggest
+from cluster._library.connection.cluster_folder import SPEC, save_spec, suggest
 from cluster._library.doctor.finding import Finding
 from cluster._library.storage.disks import Census, by_number
 from cluster._world.proc.launch import is_running

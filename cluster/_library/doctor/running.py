@@ -16,7 +16,8 @@ from cluster._base.errors import StatusError
 from cluster._base.name_ranges import FEW, ranges
 from cluster._base.printable import printable
 from cluster._kubernetes.topology import apiservers, members
-from cluster._library.connection.session import Session, hides_faults, suggest
+from cluster._library.connection.cluster_folder import hides_faults, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.doctor.finding import Finding, some
 from cluster._library.injection.fault_list import beside_hosts, choices_beside_hosts, label, orphans_in
 from cluster._world.proc.layout import Layout
@@ -119,11 +120,11 @@ def _as_targets(names: Sequence[str], among: Sequence[str]) -> str:
     return " ".join(dict.fromkeys(n if cluster_of(n) in partly else f"cluster:{cluster_of(n)}" for n in names))
 
 
-async def store_leader(session: Session, status: Status, timeout: float) -> str:
+async def store_leader(running: RunningCluster, status: Status, timeout: float) -> str:
     """Empty if no member that answers within `timeout` leads."""
-    if not session.spec.has_store:
+    if not running.spec.has_store:
         return ""
-    store, names = await session.store(), members(session.spec)
+    store, names = await running.store(), members(running.spec)
     leaders: list[tuple[int, str]] = []
 
     async def ask(name: str) -> None:
@@ -132,7 +133,7 @@ async def store_leader(session: Session, status: Status, timeout: float) -> str:
             if found.role == "leader":
                 leaders.append((found.term, found.name))
 
-    asking = {asyncio.create_task(ask(name)) for name in (names if session.spec.etcd else answering(status, names))}
+    asking = {asyncio.create_task(ask(name)) for name in (names if running.spec.etcd else answering(status, names))}
     while asking and not leaders:
         _, asking = await asyncio.wait(asking, timeout=RIVALS)
     for task in asking:
@@ -140,19 +141,19 @@ async def store_leader(session: Session, status: Status, timeout: float) -> str:
     return max(leaders, default=(0, ""))[1]
 
 
-async def check_store(session: Session, status: Status) -> list[Finding]:
+async def check_store(connected: RunningCluster, status: Status) -> list[Finding]:
     from cluster._library.connection.store_clients import SAME_REVISIONS
 
-    where, spec, names = session.folder, session.spec, members(session.spec)
+    where, spec, names = connected.folder, connected.spec, members(connected.spec)
     if spec.engine == "eventual" or not spec.has_store:
         return []
     running, end = answering(status, names), time.monotonic() + PATIENCE
-    while not (leader := await store_leader(session, status, PATIENCE)):
+    while not (leader := await store_leader(connected, status, PATIENCE)):
         if spec.etcd is None and 2 * len(running) <= len(names):
             text = f"the store has no leader: {len(running)} of {len(names)} members run"
             remedy = f"bring back {some([n for n in names if n not in running])}"
             return [Finding("error", "store", text, remedy, why=_why_no_leader(where))]
-        if session.is_simulated:  # waiting for an election would move the cluster's time
+        if connected.is_simulated:  # waiting for an election would move the cluster's time
             why, remedy = _why_no_leader(where), f"see {suggest(where, 'store status')}"
             return [Finding("warning", "store", "the store has no leader at present", remedy, why=why)]
         if time.monotonic() > end:
@@ -161,18 +162,18 @@ async def check_store(session: Session, status: Status) -> list[Finding]:
             return [Finding("warning", "store", text, f"see {suggest(where, 'store status')}", why=why)]
         await asyncio.sleep(0.2)
     with suppress(StatusError):
-        if spec.engine in SAME_REVISIONS and await _alarms(session, leader):
+        if spec.engine in SAME_REVISIONS and await _alarms(connected, leader):
             steps = _more_space(where, spec)
             return [Finding("error", "store", "the store's quota is used up, and it refuses writes (NOSPACE)", steps)]
     return []
 
 
-async def _alarms(session: Session, leader: str) -> Sequence[str]:
+async def _alarms(running: RunningCluster, leader: str) -> Sequence[str]:
     from cluster._library.connection.store_clients import maintenance_client
 
-    if session.spec.store_alone and session.spec.engine == "raft":  # the request for alarms would be a log entry
-        return (await (await session.store()).status(leader, timeout=PATIENCE)).alarms
-    return await (await maintenance_client(session)).alarm(timeout=PATIENCE)
+    if running.spec.store_alone and running.spec.engine == "raft":  # the request for alarms would be a log entry
+        return (await (await running.store()).status(leader, timeout=PATIENCE)).alarms
+    return await (await maintenance_client(running)).alarm(timeout=PATIENCE)
 
 
 def _why_no_leader(where: Path) -> str:
@@ -197,22 +198,22 @@ def _more_space(where: Path, spec: ClusterSpec) -> str:
     return f"{larger}, or `store compact` and `etcdctl defrag` on each member; then `store alarm clear`"
 
 
-async def check_unreadable(session: Session, status: Status, timeout: float) -> list[Finding]:
+async def check_unreadable(running: RunningCluster, status: Status, timeout: float) -> list[Finding]:
     """By the first apiserver that answers."""
-    rpc = await session.rpc()
+    rpc = await running.rpc()
 
     async def ask(name: str) -> Any:
         with suppress(StatusError):
             return await rpc.call(name, "encryption.unreadable", {}, timeout=timeout)
 
-    asking = [asyncio.create_task(ask(name)) for name in answering(status, apiservers(session.spec))]
+    asking = [asyncio.create_task(ask(name)) for name in answering(status, apiservers(running.spec))]
     found = None
     while asking and found is None:
         done, rest = await asyncio.wait(asking, return_when=asyncio.FIRST_COMPLETED)
         found, asking = next((task.result() for task in done if task.result() is not None), None), list(rest)
     for task in asking:
         task.cancel()
-    back, restart = (suggest(session.folder, words) for words in ("secrets import COPY", "restart kind:apiserver"))
+    back, restart = (suggest(running.folder, words) for words in ("secrets import COPY", "restart kind:apiserver"))
     return [
         Finding(
             "error", "secrets", f"{some(names)} cannot be read: {why.partition('; ')[0]}", f"{back}, then {restart}"

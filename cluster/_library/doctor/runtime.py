@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from cluster._base.config import ClusterSpec
-from cluster._library.connection.session import suggest
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.doctor.finding import Finding
 from cluster._library.spec.runtime_choice import LOST, UNGUARDED, fallback_runtime, why_unguarded
 from cluster._world.proc.netns import support as private

@@ -9,7 +9,7 @@ from cluster._containers.images.damage import AGAIN, damaged_images
 from cluster._containers.images.leftovers import leftovers
 from cluster._containers.images.prune import bytes_in, remove_leftovers
 from cluster._containers.images.registry import Registry
-from cluster._library.connection.session import suggest
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.doctor.finding import Finding, some
 
 

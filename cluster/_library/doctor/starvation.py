@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import split
-from cluster._library.connection.session import suggest
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.doctor.finding import Finding, some
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import hosts_in, last_mention

@@ -18,7 +18,7 @@ from cluster._experiments.scenario.model import COMMAND, Scenario
 from cluster._experiments.scenario.own_client import missing_extras
 from cluster._experiments.scenario.semantics import POD_ADDONS, possible_worlds, queries
 from cluster._kubernetes.topology import upstream_programs
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.experiments.pod_network_choice import require_private_network
 from cluster._world.proc.platform import USE_LINUX, require_linux
 

@@ -44,7 +44,8 @@ from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._experiments.scenario.program_files import at_start
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._kubernetes.topology import member_spec
-from cluster._library.connection.session import Session, hides_faults, load_spec
+from cluster._library.connection.cluster_folder import hides_faults, load_spec
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.experiments.pod_network_choice import best_pod_network
 from cluster._library.experiments.requirements import check_requirements, with_own_images
 from cluster._library.experiments.results import Result
@@ -233,9 +234,9 @@ async def on_cluster(
     )
 
     spec = spec_to_run_on(where)
-    async with Session.at(where) as session:
-        world = session.world
-        paths = None if session.is_simulated else folders(where, world)
+    async with RunningCluster.at(where) as running:
+        world = running.world
+        paths = None if running.is_simulated else folders(where, world)
         there = replace(environment, name=world_of(where), spec=spec, folders=paths, subnet=spec.subnet)
         there = _with_members(there, member_environments(where, world))
         runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
@@ -470,7 +471,7 @@ async def in_cluster(
     if context.cluster != HUB:
         raise _not_in_member(context.cluster, "in the hub")
     loaded, file = load_scenario(scenario, context.spec.addons)
-    where = context.session.folder if isinstance(context, LiveContext) else None
+    where = context.running.folder if isinstance(context, LiveContext) else None
     world = context.environment.name if where is None else world_of(where)
     loaded = drawn(loaded, seed, world, running=True)
     await context.shape()

@@ -13,7 +13,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.standing import evidence_of_world
 from cluster._kubernetes.topology import placements, upstream_programs
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.explanation.objects_on_disk import disk_in_folder
 from cluster._library.explanation.stored_evidence import with_store
 from cluster._library.simulation.files import simulated_time

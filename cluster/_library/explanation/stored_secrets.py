@@ -41,7 +41,7 @@ def secrets_in_folder(where: Path) -> Secrets:
     """Returns the values of the cluster in a folder, and of all others in its federation. It may be stopped.
 
     The terminal of a command that calls this masks them from then on."""
-    from cluster._library.connection.session import load_spec
+    from cluster._library.connection.cluster_folder import load_spec
     from cluster._library.simulation.files import is_simulated
 
     world, secrets = Layout.of(where).world, Secrets()

@@ -32,7 +32,7 @@ def recording_in_context(context: RunContext) -> Recording:
     if isinstance(context.world, MemberWorld) or context.spec.federation is not None:
         raise _no_federation("verify")
     if isinstance(context, LiveContext):
-        return recording_in_folder(context.session.folder)
+        return recording_in_folder(context.running.folder)
     assert isinstance(context, SimulatedContext)
     assert isinstance(context.world, SimWorld)
     return WorldRecording(context.world, context.first_spec, context.timer_phases)

@@ -66,9 +66,9 @@ def evidence_in_context(context: RunContext) -> Evidence:
         from cluster._library.explanation.simulated_evidence import evidence_of_simulation
 
         return evidence_of_simulation(context)
-    from cluster._world.proc.world import ProcWorld
+    from cluster._world.proc.remote_world import RemoteWorld
 
-    assert isinstance(whole, ProcWorld)
+    assert isinstance(whole, RemoteWorld)
     if isinstance(world, MemberWorld):
         refuse_in_round(whole.layout, "causes")
         return evidence_in_folder(whole.layout.members()[world.cluster].root)

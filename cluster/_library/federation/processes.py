@@ -15,7 +15,8 @@ from cluster._base.state_search import visible_clusters
 from cluster._experiments.execution import federation
 from cluster._experiments.execution.context import gather_all
 from cluster._kubernetes.topology import Placement, member_spec, placements
-from cluster._library.connection.session import SPEC, Session, load_members, load_spec, save_spec, suggest
+from cluster._library.connection.cluster_folder import SPEC, load_members, load_spec, save_spec, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.federation import registration
 from cluster._library.federation.request import Request, check_unchanged
 from cluster._library.lifecycle import boot, startup
@@ -27,7 +28,7 @@ from cluster._library.spec.subnets import free_subnet
 from cluster._world.proc.launch import down, is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.ownership import forget_maker, note_maker
-from cluster._world.proc.world import ProcWorld
+from cluster._world.proc.remote_world import RemoteWorld
 
 _RESERVED = ("runs", "cap", "tour")
 """Other commands keep their files in these folders, beside those of clusters."""
@@ -147,7 +148,7 @@ async def up(where: Path, plan: Plan) -> None:
         raise
 
 
-async def _start_all(world: ProcWorld, plan: Plan, stamp: float) -> None:
+async def _start_all(world: RemoteWorld, plan: Plan, stamp: float) -> None:
     where, hub = world.layout.root, plan.hub.spec
     save_spec(where, hub)
     make_identities(where, hub)
@@ -156,21 +157,21 @@ async def _start_all(world: ProcWorld, plan: Plan, stamp: float) -> None:
     late = [host for host in hosts if plan.restart and host.component == "federation-manager"]
     early = [host for host in hosts if host not in late]
     await _start_hosts(world, early)
-    async with Session.at(where) as session:
+    async with RunningCluster.at(where) as running:
         members = plan.federation.members
         starting = [start_member(world, hub, name, members[name], spec) for name, spec in plan.members.items()]
-        await all_or_none(boot.complete(session, [host.name for host in early], stamp), *starting)
+        await all_or_none(boot.complete(running, [host.name for host in early], stamp), *starting)
         write_federation_kubeconfig(where)
         await _start_hosts(world, late)
-        await startup.wait_started(session, [host.name for host in late])
-        client = await session.client()
+        await startup.wait_started(running, [host.name for host in late])
+        client = await running.client()
         await registration.wait_manager(client, stamp)
         for name in plan.new:
             await registration.register(client, name, members[name], plan.members[name])
         await registration.wait_ready(client, list(members))
 
 
-async def _start_hosts(world: ProcWorld, hosts: list[Placement]) -> None:
+async def _start_hosts(world: RemoteWorld, hosts: list[Placement]) -> None:
     await gather_all(*(world.start(host.name, host.machine, host.spec) for host in hosts))
 
 
@@ -185,7 +186,7 @@ async def all_or_none(*work: Awaitable[None]) -> None:
         await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def start_member(world: ProcWorld, hub: ClusterSpec, name: str, member: Member, spec: ClusterSpec) -> None:
+async def start_member(world: RemoteWorld, hub: ClusterSpec, name: str, member: Member, spec: ClusterSpec) -> None:
     """Starts a cluster in the hub's world, and waits until its nodes are Ready. It does not register it."""
     where, stamp = world.layout.root.parent / name, time.time()
     is_new = not where.exists()
@@ -198,8 +199,8 @@ async def start_member(world: ProcWorld, hub: ClusterSpec, name: str, member: Me
     make_identities(where, spec)
     hosts = federation.hosts_of(hub, member, spec, boot.folders(where, world))
     await federation.start(world, name, hosts)
-    async with Session.at(where) as session:
-        await boot.complete(session, [host.name for host in hosts], stamp)
+    async with RunningCluster.at(where) as running:
+        await boot.complete(running, [host.name for host in hosts], stamp)
 
 
 async def spec_for_join(hub: Path, name: str, member: Member) -> tuple[ClusterSpec, bool]:
@@ -237,7 +238,7 @@ async def spec_for_join(hub: Path, name: str, member: Member) -> tuple[ClusterSp
     return spec, False
 
 
-async def stop_member(world: ProcWorld, name: str, *, wipe: bool) -> None:
+async def stop_member(world: RemoteWorld, name: str, *, wipe: bool) -> None:
     """Takes a member out of the hub's world. Its folder becomes that of a cluster that is down, or is removed."""
     hub = world.layout.root
     was_member = await world.call("detach", member=name)

@@ -12,9 +12,9 @@ from cluster._experiments.execution import federation as federation_runs
 from cluster._experiments.execution.cluster_hosts import Boot, wait_nodes_ready
 from cluster._experiments.execution.timer_phases import SHARED, TimerPhases, cluster_periods
 from cluster._kubernetes.topology import agent_hosts, member_spec, workers
+from cluster._library.connection.cluster_folder import load_members, nearest
 from cluster._library.connection.context import LiveContext, SimulatedContext
 from cluster._library.connection.running_cluster import TIMEOUT, PathLike, RunningCluster
-from cluster._library.connection.session import load_members, nearest
 from cluster._library.federation import processes, registration
 from cluster._library.federation.request import Request
 from cluster._library.lifecycle.certificates import write_federation_kubeconfig
@@ -85,13 +85,13 @@ class Processes(_World):
         return await processes.spec_for_join(self.hub.folder, name, member)
 
     async def start_member(self, name: str, member: Member, spec: ClusterSpec) -> None:
-        await processes.start_member(self._context.session.world, self.hub.spec, name, member, spec)
+        await processes.start_member(self._context.running.world, self.hub.spec, name, member, spec)
         write_federation_kubeconfig(self.hub.folder)
         await self.refresh()
 
     async def stop_member(self, name: str, *, wipe: bool) -> None:
         await self._forget(name)
-        await processes.stop_member(self._context.session.world, name, wipe=wipe)
+        await processes.stop_member(self._context.running.world, name, wipe=wipe)
 
 
 class Simulation(_World):

@@ -9,7 +9,7 @@ from cluster._base.cluster_names import split
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.scenario.actions import ACTIONS, ActionSpec
 from cluster._kubernetes.api.meta import name_of
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.choices import KILL, PAUSE, Choice
 from cluster._world.held_faults.listing import by_fault, faults_in
 
@@ -48,26 +48,26 @@ def label(row: Row) -> str:
     return f"{row['id']} ({row['type']})"
 
 
-async def current_status(session: Session) -> Mapping[str, Any]:
+async def current_status(running: RunningCluster) -> Mapping[str, Any]:
     """Returns the supervisor's status, after it has forgotten the faults whose program has ended and which were
     undone by hand."""
-    status = await session.world.status()
+    status = await running.world.status()
     orphans = orphans_in(status)
     for row in orphans:
         with suppress(StatusError, UsageError, OSError):  # TimeoutError is an OSError
             async with asyncio.timeout(_TIMEOUT):
-                is_over = await _is_over(session, row)
+                is_over = await _is_over(running, row)
             if is_over:
-                await session.world.call("heal", id=row["id"], undone=True)
-    return await session.world.status() if orphans else status
+                await running.world.call("heal", id=row["id"], undone=True)
+    return await running.world.status() if orphans else status
 
 
-async def _is_over(session: Session, row: Row) -> bool:
+async def _is_over(running: RunningCluster, row: Row) -> bool:
     if any(split(name)[0] for name in row["src"]):  # it is in another cluster of the federation
         return False
     if spec_of(row).holds == "alarmed":
-        return not await cast("StoreClient", await session.store()).alarm()
-    nodes = (await (await session.client()).list("Node"))["items"]
+        return not await cast("StoreClient", await running.store()).alarm()
+    nodes = (await (await running.client()).list("Node"))["items"]
     if spec_of(row).holds == "tainted":
         from cluster._experiments.execution.nemesis.taints import has_taint_of
 

@@ -15,8 +15,9 @@ from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.cordons import lift
 from cluster._experiments.execution.named_faults import UNDO_TIMEOUT, keeps_list
 from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._library.connection.cluster_folder import hides_faults
 from cluster._library.connection.context import LiveContext
-from cluster._library.connection.session import Session, hides_faults
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.injection.fault_list import Row, spec_of
 from cluster._library.simulation.noting import note_boot
 from cluster._world.choices import HEAL, TIME, Choice, Moment
@@ -56,17 +57,16 @@ def describe(row: Row) -> str:
     return f"clock at {row['rate']:g} times true time"
 
 
-def _world_of(cluster: Session | World) -> World:
-    """A cluster of processes is given as its session, and a simulated one, which has none, as its world."""
-    return cluster.world if isinstance(cluster, Session) else cluster
+def _world_of(cluster: RunningCluster) -> World:
+    return cluster.world if cluster.has_folder else cluster.context.world
 
 
-def refuse_in_gym(cluster: Session | World) -> None:
-    if isinstance(cluster, Session) and hides_faults(cluster.folder):
+def refuse_in_gym(cluster: RunningCluster) -> None:
+    if cluster.has_folder and hides_faults(cluster.folder):
         raise UsageError("faults are hidden during a round of the gym", remedy="`gym give-up` ends it", status=1)
 
 
-async def heal_by_id(cluster: Session | World, ids: Sequence[str]) -> None:
+async def heal_by_id(cluster: RunningCluster, ids: Sequence[str]) -> None:
     """Ends the faults with these IDs. Raises UsageError, and ends none, if one of them is not in force."""
     status = await _world_of(cluster).call("status")
     rows = {row["id"]: row for row in status["rules"]} | {id: {"id": id} for id in by_fault(status["rules"])}
@@ -84,51 +84,51 @@ def not_in_force(id: str, ids: Sequence[str]) -> UsageError:
     return UsageError(f"no fault {id!r} is in force", remedy=remedy, status=1)
 
 
-async def heal_row(cluster: Session | World, row: Row) -> None:
+async def heal_row(cluster: RunningCluster, row: Row) -> None:
     """Ends a listed fault, also one that needs a client and whose own client has been killed."""
     spec = spec_of(row)
     is_orphan = spec.is_stored and not row["attended"]
     if is_orphan:
-        assert isinstance(cluster, Session)  # a simulated cluster ends with its only client
+        assert cluster.has_folder  # a simulated cluster ends with its only client
         async with asyncio.timeout(UNDO_TIMEOUT):
             end = {"alarmed": _end_alarm, "cordoned": _end_cordon, "tainted": _end_taint}[spec.holds]
             await end(cluster, row)
     await _world_of(cluster).call("heal", id=row["id"], undone=is_orphan)
 
 
-def _places(session: Session, row: Row) -> Iterator[tuple[RunContext, str]]:
+def _places(running: RunningCluster, row: Row) -> Iterator[tuple[RunContext, str]]:
     """Yields the context and the plain name of each target, except those in a cluster that has left the federation."""
-    hub = LiveContext(session)
+    hub = LiveContext(running)
     for cluster, name in map(split, row["src"]):
         if not cluster or cluster in hub.member_names:
             yield hub.in_cluster(cluster), name
 
 
-async def _end_alarm(session: Session, row: Row) -> None:
+async def _end_alarm(running: RunningCluster, row: Row) -> None:
     from cluster._experiments.execution.nemesis.store import clear_alarm
 
-    for context, _ in _places(session, row):
+    for context, _ in _places(running, row):
         await clear_alarm(context)
 
 
-async def _end_cordon(session: Session, row: Row) -> None:
+async def _end_cordon(running: RunningCluster, row: Row) -> None:
     from cluster._experiments.execution.nemesis.machine import uncordon
 
-    for context, name in _places(session, row):
+    for context, name in _places(running, row):
         if "holder" in row:
             await uncordon(context, [name], row["holder"])
         elif name in context.workers:  # an earlier release has begun the fault, and has not noted whose cordon it is
             await lift(await context.client(), name)
 
 
-async def _end_taint(session: Session, row: Row) -> None:
+async def _end_taint(running: RunningCluster, row: Row) -> None:
     from cluster._experiments.execution.nemesis.taints import untaint
 
-    for context, name in _places(session, row):
+    for context, name in _places(running, row):
         await untaint(context, [name], row["holder"])
 
 
-async def heal_everything(cluster: Session | World) -> Sequence[str]:
+async def heal_everything(cluster: RunningCluster) -> Sequence[str]:
     """Ends all faults, and boots the hosts that have ended by themselves. Returns the faults' IDs and those hosts.
 
     A fault that cannot be ended does not keep the others in force. Its error is raised at the end."""

@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.injection.fault_list import orphans_in
 from cluster._library.injection.faults import heal_row
 from cluster._library.simulation.client.link import as_no_command
@@ -24,12 +24,12 @@ _RETRY_DELAY = 0.25
 async def _heal_orphans(where: Path) -> None:
     """Raises the first error at the end, so that a cordon that waits for the alarm's end does not keep the alarm."""
     errors = []
-    async with Session.at(where, observer=True) as session:
-        orphans = orphans_in(await session.world.status())
+    async with RunningCluster.at(where, observer=True) as running:
+        orphans = orphans_in(await running.world.status())
         due = [row for row in orphans if row.get("due", True)]  # the supervisor of an earlier release does not say
         for row in due:
             try:
-                await heal_row(session, row)
+                await heal_row(running, row)
             except (StatusError, UsageError, OSError) as error:
                 errors.append(error)
     if errors:

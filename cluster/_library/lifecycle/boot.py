@@ -36,16 +36,8 @@ from cluster._kubernetes.topology import (
     upstream_programs,
     workers,
 )
-from cluster._library.connection.session import (
-    CLIENT_MACHINE,
-    SPEC,
-    Session,
-    has_run,
-    load_members,
-    load_spec,
-    save_spec,
-    suggest,
-)
+from cluster._library.connection.cluster_folder import SPEC, has_run, load_members, load_spec, save_spec, suggest
+from cluster._library.connection.running_cluster import CLIENT_MACHINE, RunningCluster
 from cluster._library.doctor import running
 from cluster._library.doctor.folder import check_audit_policy, check_spec, former_pod_network
 from cluster._library.lifecycle import startup
@@ -67,6 +59,7 @@ from cluster._world.proc.ownership import refuse_foreign_folder
 from cluster._world.proc.platform import IS_LINUX, offering_the_simulator
 from cluster._world.proc.platform.endpoints import local_ip
 from cluster._world.proc.programs import check_programs
+from cluster._world.proc.remote_world import RemoteWorld
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.retention import JOURNAL_FILE_BYTES
 from cluster._world.proc.supervisor.registry import ProcConfig
@@ -169,9 +162,9 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
     started = time.monotonic()
     try:
         await world.close()
-        async with Session.at(where) as session:
+        async with RunningCluster.at(where) as connected:
             with offering_the_simulator():
-                await complete(session, [p.name for p in placed], stamp, wait=boot.wait)
+                await complete(connected, [p.name for p in placed], stamp, wait=boot.wait)
     except BaseException:
         if stop_on_failure and is_running(Layout.of(where)):
             down(where)
@@ -184,9 +177,9 @@ async def _up_simulated(where: Path, boot: Boot, seed: int) -> Booted:
     start_simulator(where, boot, seed)
     started = time.monotonic()
     try:
-        async with Session.at(where) as session:
-            await start_simulated_hosts(session, wait=boot.wait)
-            await session.world.call("run", speed=1.0)
+        async with RunningCluster.at(where) as connected:
+            await start_simulated_hosts(connected, wait=boot.wait)
+            await connected.world.call("run", speed=1.0)
     except BaseException:
         simulator.stop(Layout.of(where))
         raise
@@ -212,18 +205,18 @@ def start_simulator(where: Path, boot: Boot, seed: int, *, plays: bool = False) 
         raise
 
 
-async def start_simulated_hosts(session: Session, *, wait: bool = True, store_trace: float = 0.0) -> None:
+async def start_simulated_hosts(connected: RunningCluster, *, wait: bool = True, store_trace: float = 0.0) -> None:
     """Starts the hosts. The store's members note their logs every `store_trace` seconds, unless that is 0.
 
     After an error, the caller ends the cluster."""
-    spec = session.spec
-    note_spec(session.world, session.folder / SPEC)
+    spec = connected.spec
+    note_spec(connected.world, connected.folder / SPEC)
     if store_trace and spec.engine in OWN_KEY_SPACE:
         spec = replace(spec, store_options={"trace": store_trace, **spec.store_options})
     placed = placements(spec)
-    await asyncio.gather(*(session.world.start(p.name, p.machine, p.spec) for p in placed))
+    await asyncio.gather(*(connected.world.start(p.name, p.machine, p.spec) for p in placed))
     try:
-        await complete(session, [p.name for p in placed], 0.0, wait=wait)
+        await complete(connected, [p.name for p in placed], 0.0, wait=wait)
     except startup.StartError as error:
         remedy = "the simulated cluster has ended, so mend this and start it again"
         raise startup.StartError(error.problem, remedy) from None
@@ -249,49 +242,51 @@ async def check(where: Path, boot: Boot) -> None:
         startup.report(check_audit_policy(where) if boot.audit is None else ())
 
 
-async def complete(session: Session, hosts: list[str], stamp: float, *, wait: bool = True) -> None:
+async def complete(connected: RunningCluster, hosts: list[str], stamp: float, *, wait: bool = True) -> None:
     """Waits for hosts that were started after the wall time `stamp` and for the nodes, and installs the add-ons."""
-    await startup.wait_started(session, hosts)
-    if session.spec.only:
-        if wait and not session.is_simulated:  # a simulated one stays at time 0, so that its first election can be seen
-            await _wait_for_leader(session)
+    await startup.wait_started(connected, hosts)
+    if connected.spec.only:
+        if (
+            wait and not connected.is_simulated
+        ):  # a simulated one stays at time 0, so that its first election can be seen
+            await _wait_for_leader(connected)
         return
-    if session.spec.addons:
-        await session.client()  # once, before two tasks use it
+    if connected.spec.addons:
+        await connected.client()  # once, before two tasks use it
     # The add-ons' pods are made while the nodes register, and start as soon as one is Ready.
-    installing = asyncio.create_task(_install_addons(session))
+    installing = asyncio.create_task(_install_addons(connected))
     try:
         if wait:
-            await _wait_booted(session, hosts, stamp)
+            await _wait_booted(connected, hosts, stamp)
         await installing
     finally:
         installing.cancel()
 
 
-async def _wait_for_leader(session: Session) -> None:
+async def _wait_for_leader(connected: RunningCluster) -> None:
     """Waits for the leader of a store alone. It asks the members only for their status, which adds to no log."""
-    spec = session.spec
+    spec = connected.spec
     if not spec.has_store or not (spec.engine in OWN_KEY_SPACE or spec.runs_etcd):
         return
     if "logs" in spec.store_options:  # its user wants to see them before an election changes them
         return
     limit = ready_timeout(spec, BOOT_LIMIT)
     end = time.monotonic() + limit
-    while not await running.store_leader(session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT):
+    while not await running.store_leader(connected, {"hosts": await connected.world.call("hosts")}, STATUS_TIMEOUT):
         if time.monotonic() > end:
-            remedy = f"see {suggest(session.folder, 'doctor')}"
+            remedy = f"see {suggest(connected.folder, 'doctor')}"
             raise UsageError(f"the store has no leader after {limit:g} s", remedy=remedy, status=1)
         await asyncio.sleep(0.05)
 
 
-async def _install_addons(session: Session) -> None:
-    spec = session.spec
+async def _install_addons(connected: RunningCluster) -> None:
+    spec = connected.spec
     if spec.dns and spec.runtime != "simulated" and spec.federation is None:  # a hub's option is for its members
-        await install_dns(await session.client(), spec)
+        await install_dns(await connected.client(), spec)
     if spec.ingress:
         from cluster._kubernetes.addons import ingress
 
-        await install_or_warn(await session.client(), ingress.NAME, ingress.objects(spec))
+        await install_or_warn(await connected.client(), ingress.NAME, ingress.objects(spec))
 
 
 def stop(where: Path, *, wipe: bool = False) -> None:
@@ -419,17 +414,17 @@ async def attach(world: ProcWorld, where: Path, spec: ClusterSpec) -> None:
     await world.call("attach", folder=str(where), config=asdict(proc_config(spec)))
 
 
-def folders(where: Path, world: ProcWorld) -> ClusterPaths:
+def folders(where: Path, world: RemoteWorld) -> ClusterPaths:
     return replace(worker_folders(where, world), audit=audit_policy.load_policy(where))
 
 
-def worker_folders(where: Path, world: ProcWorld) -> ClusterPaths:
+def worker_folders(where: Path, world: RemoteWorld) -> ClusterPaths:
     """Returns the paths without the audit policy, which only masters need."""
     containers = str(where / "containers"), str(world.layout.containers)
     return ClusterPaths(*containers, str(where / PKI), registry=str(where.parent / REGISTRY))
 
 
-def member_environments(hub: Path, world: ProcWorld) -> dict[str, RunEnvironment]:
+def member_environments(hub: Path, world: RemoteWorld) -> dict[str, RunEnvironment]:
     """Returns where each member of a running federation is. A single cluster has none."""
     return {
         name: RunEnvironment("proc", spec, worker_folders(hub.parent / name, world), spec.subnet)
@@ -445,22 +440,22 @@ def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec, *, helm: 
     return folders(where, world)
 
 
-async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMIT) -> None:
+async def wait_ready(connected: RunningCluster, want: list[str], limit: float = BOOT_LIMIT) -> None:
     """Returns when these nodes are Ready and can get pods. Raises UsageError, with where to look, if they are not Ready
     within `limit` seconds."""
     try:
-        await wait_nodes_ready(await session.client(), want, ready_timeout(session.spec, limit))
-        await wait_controllers(await session.client(), session.spec)
+        await wait_nodes_ready(await connected.client(), want, ready_timeout(connected.spec, limit))
+        await wait_controllers(await connected.client(), connected.spec)
     except TimeoutError as error:
-        logs = f"see {suggest(session.folder, 'doctor')} and the logs in {session.folder / 'log'}"
+        logs = f"see {suggest(connected.folder, 'doctor')} and the logs in {connected.folder / 'log'}"
         raise UsageError(str(error), remedy=logs, status=1) from None
 
 
-async def wait_renewed(session: Session, nodes: list[str], stamp: float, limit: float = BOOT_LIMIT) -> None:
+async def wait_renewed(connected: RunningCluster, nodes: list[str], stamp: float, limit: float = BOOT_LIMIT) -> None:
     """Return when the kubelets of stored nodes have renewed their Leases since `stamp`: before that, a node's condition
     Ready is from the time before `down`."""
-    client = await session.client()
-    end = time.monotonic() + ready_timeout(session.spec, limit)
+    client = await connected.client()
+    end = time.monotonic() + ready_timeout(connected.spec, limit)
     while time.monotonic() < end:
         try:
             listed = await client.list("Lease", "kube-node-lease")
@@ -474,26 +469,26 @@ async def wait_renewed(session: Session, nodes: list[str], stamp: float, limit: 
         await asyncio.sleep(0.05)
 
 
-async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None:
+async def _wait_booted(connected: RunningCluster, hosts: list[str], stamp: float) -> None:
     """Until the nodes are Ready, or it is certain that they will not be."""
 
     async def ready() -> None:
-        await wait_renewed(session, nodes(session.spec), stamp)
-        await wait_ready(session, nodes(session.spec))
+        await wait_renewed(connected, nodes(connected.spec), stamp)
+        await wait_ready(connected, nodes(connected.spec))
 
     waiting, surveyed = asyncio.create_task(ready()), False
     try:
         while not (await asyncio.wait((waiting,), timeout=SLOW_BOOT))[0]:
-            await startup.wait_started(session, hosts)
+            await startup.wait_started(connected, hosts)
             if not surveyed:
                 surveyed = True
-                found = await startup.disk_findings(session.world.layout, session.spec)
+                found = await startup.disk_findings(connected.world.layout, connected.spec)
                 startup.report(finding for finding in found if finding.level == "error")
         waiting.result()
     finally:
         waiting.cancel()
-    await startup.wait_started(session, hosts)
+    await startup.wait_started(connected, hosts)
     for finding in await running.check_unreadable(
-        session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT
+        connected, {"hosts": await connected.world.call("hosts")}, STATUS_TIMEOUT
     ):
         notice(f"warning: {finding}")

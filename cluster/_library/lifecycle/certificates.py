@@ -16,7 +16,7 @@ from cluster._base.node_hosts import kubelet_of
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.topology import masters, members, nodes
-from cluster._library.connection.session import load_members, load_spec
+from cluster._library.connection.cluster_folder import load_members, load_spec
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform.endpoints import api_url, local_ip
 

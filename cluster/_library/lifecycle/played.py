@@ -8,7 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._library.connection.session import Session, folder, own_folder
+from cluster._library.connection.cluster_folder import folder, own_folder
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.lifecycle.boot import Boot, start_simulator
 from cluster._library.simulation import launch as simulator
 from cluster._library.simulation.files import is_simulated
@@ -38,8 +39,8 @@ async def playing(where: Path, lesson: Lesson) -> AsyncIterator[None]:
     start_simulator(where, Boot(spec), scenario.seed, plays=True)
     layout = Layout.of(where)
     try:
-        async with Session.at(where) as session:
-            await begin(session, lesson)
+        async with RunningCluster.at(where) as running:
+            await begin(running, lesson)
         yield
     finally:
         if is_simulated(where):  # `down` may have ended it

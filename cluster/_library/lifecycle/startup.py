@@ -11,7 +11,8 @@ from cluster._base.config import OWN_KEY_SPACE, ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
 from cluster._kubernetes.topology import members, upstream_programs
-from cluster._library.connection.session import SPEC, Session, has_run, save_spec, suggest
+from cluster._library.connection.cluster_folder import SPEC, has_run, save_spec, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.doctor.finding import Finding, some
 from cluster._library.notices import notice
 from cluster._world.proc.child import BEGUN, LISTENING, RECOVERED
@@ -80,27 +81,27 @@ def _last_step(spec: ClusterSpec, host: str) -> str:
     return LISTENING if component in ("apiserver", "balancer") or host in upstream_programs(spec) else BEGUN
 
 
-async def wait_started(session: Session, names: Sequence[str]) -> None:
+async def wait_started(running: RunningCluster, names: Sequence[str]) -> None:
     """Until each of these hosts has read its disk and bound its ports. UsageError with the reason of one that has ended
     by itself; one that is slow has not failed."""
     end = time.monotonic() + START_LIMIT
     for delay in LOOKS.delays():
-        known = await session.world.call("hosts")
+        known = await running.world.call("hosts")
         # The supervisor of an earlier release does not say how far they are. Simulated hosts start at once.
         hosts = {name: known[name] for name in names if "reached" in known.get(name, {})}
         late = [
             name
             for name, host in hosts.items()
             if host["state"] in ("starting", "running") or host.get("restarts")
-            if host["reached"] is not None and _last_step(session.spec, name) not in host["reached"]
+            if host["reached"] is not None and _last_step(running.spec, name) not in host["reached"]
         ]
         if not late or time.monotonic() > end:
             break
         await asyncio.sleep(delay)
     if ended := [name for name, host in hosts.items() if host["state"] == "exited" and not host.get("restarts")]:
         others = f" (nor did {some(ended[1:])})" if ended[1:] else ""
-        rest = "hosts" if session.is_simulated else "processes"
-        remedy = f"the other {rest} go on; see {suggest(session.folder, 'doctor')}"
+        rest = "hosts" if running.is_simulated else "processes"
+        remedy = f"the other {rest} go on; see {suggest(running.folder, 'doctor')}"
         raise StartError(f"{ended[0]} did not start{others}: {hosts[ended[0]]['reason']}", remedy)
     if late:
         notice(f"warning: still starting after {START_LIMIT:g} s: {some(late)}")

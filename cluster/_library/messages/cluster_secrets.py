@@ -13,7 +13,7 @@ from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import Informer
 from cluster._kubernetes.topology import apiservers
-from cluster._library.connection.session import API_TIMEOUT, Session
+from cluster._library.connection.running_cluster import API_TIMEOUT, RunningCluster
 from cluster._world.proc.layout import Layout
 
 _SOURCES = {"Secret": NOT_OF_HELM, "ConfigMap": "", "Pod": ""}
@@ -62,11 +62,11 @@ class ClusterSecrets:
     async def _follow(self, folder: Path) -> None:
         """Watches at every apiserver, because one that is cut off from the store keeps its watches without events."""
         with suppress(UsageError, StatusError, OSError):  # `run` tries again, and meanwhile nothing is `known`
-            async with Session.at(folder, observer=True, time="follows") as session, AsyncExitStack() as stack:
-                rpc = await session.rpc()
+            async with RunningCluster.at(folder, observer=True, time="follows") as running, AsyncExitStack() as stack:
+                rpc = await running.rpc()
                 tasks: list[asyncio.Task[None]] = []
                 self.hosts.add(in_world(Layout.of(folder).member or HUB, rpc.host.name))
-                for server in apiservers(session.spec):
+                for server in apiservers(running.spec):
                     client = Client(rpc, [server], timeout=API_TIMEOUT, user="admin")
                     for kind, fields in _SOURCES.items():
                         informer = Informer(client, kind, scope=("", "", fields))

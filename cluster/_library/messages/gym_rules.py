@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from cluster._base.errors import UsageError
-from cluster._library.connection.session import hides_faults
+from cluster._library.connection.cluster_folder import hides_faults
 from cluster._world.decisions.values import CHANGE
 from cluster._world.journal import DROP, Record
 from cluster._world.proc.layout import Layout

@@ -48,5 +48,5 @@ def _title(kind: str, cluster: RunningCluster, members: Sequence[str] | None) ->
     else:
         size = f"a hub with {', '.join(members) or 'no members'}"
     if is_real:
-        return f"{kind} {name}: {size}, {'simulated' if cluster.session.is_simulated else 'processes'}"
+        return f"{kind} {name}: {size}, {'simulated' if cluster.is_simulated else 'processes'}"
     return f"{f'{kind} {name}'.strip()}: {size}, simulated with seed {context.seed}"

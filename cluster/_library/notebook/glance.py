@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._library.connection.cluster_folder import hides_faults
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.loops import ThreadLoop
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.connection.session import connect_world, hides_faults
+from cluster._library.connection.running_cluster import RunningCluster, connect_world
 from cluster._library.experiments.results import FaultInForce
 from cluster._world.interface import HostStatus, World
 

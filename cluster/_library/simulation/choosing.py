@@ -11,7 +11,7 @@ from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._experiments.execution.chosen_requests import Request
 from cluster._experiments.history.secret_values import Secrets
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.messages.body_text import body_text, own_body_text
 from cluster._library.messages.gym_rules import refuse_in_round
 from cluster._library.simulation.control import TimeControl, TimeState, with_events
@@ -61,12 +61,12 @@ def _as_text(value: Any) -> str:
 class Choosing:
     """Raises UsageError for a cluster of processes. Bodies are masked with `known`, or else the cluster's secrets."""
 
-    def __init__(self, session: Session, known: Secrets | None = None) -> None:
-        if not session.is_simulated:
+    def __init__(self, running: RunningCluster, known: Secrets | None = None) -> None:
+        if not running.is_simulated:
             remedy = "start a simulated cluster with `up --world sim`, or use faults such as `loss` and `kill`"
             raise UsageError("real processes cannot be stopped between two messages", remedy=remedy, status=1)
-        refuse_in_round(session.world.layout, "the cluster's choices")
-        self._session, self._world, self._known = session, session.world, known
+        refuse_in_round(running.world.layout, "the cluster's choices")
+        self._running, self._world, self._known = running, running.world, known
 
     async def make(self, given: str | Mapping[str, Any]) -> str:
         """Makes a choice, which takes a microsecond, and returns its sentence. Raises UsageError if it cannot."""
@@ -75,7 +75,7 @@ class Choosing:
 
     async def choose(self, given: str | Mapping[str, Any]) -> TimeState:
         """Makes a choice, and lets the hosts of a stopped cluster react. The state's events say what has come of it."""
-        control = TimeControl(self._session)
+        control = TimeControl(self._running)
         began = (await control.state()).time
         sentence = await self.make(given)
         state = await control.let_react()
@@ -114,7 +114,7 @@ class Choosing:
     def _secrets(self) -> Secrets:
         from cluster._library.explanation.stored_secrets import secrets_in_folder  # a page does without this import
 
-        return secrets_in_folder(self._session.folder) if self._known is None else self._known
+        return secrets_in_folder(self._running.folder) if self._known is None else self._known
 
     def _message(self, row: Mapping[str, Any]) -> dict[str, Any]:
         packed, kept = row["body"], {name: value for name, value in row.items() if name != "isOwn"}

@@ -13,7 +13,8 @@ from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
 from cluster._base.printable import printable
 from cluster._base.units import parse_duration
-from cluster._library.connection.session import Session, hides_faults, suggest
+from cluster._library.connection.cluster_folder import hides_faults, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.messages.gym_rules import refuse_in_round
 from cluster._library.notices import notice
 from cluster._library.simulation import input_log, progress
@@ -142,15 +143,15 @@ def _ends_since(began: float, hosts: Mapping[str, Any]) -> list[str]:
 
 
 class TimeControl:
-    """Raises UsageError for a cluster of processes. After `back` and `redo`, its session is no longer connected."""
+    """Raises UsageError for a cluster of processes. After `back` and `redo`, its connection is closed."""
 
-    def __init__(self, session: Session) -> None:
-        if not isinstance(session.world, SimulatedWorld):
+    def __init__(self, running: RunningCluster) -> None:
+        if not isinstance(running.world, SimulatedWorld):
             remedy = "start a simulated one with `up --world sim`, after `down --wipe` or with another --cluster"
-            raise UsageError("real processes keep real time", place=session.name, remedy=remedy, status=1)
-        self._session = session
-        self._world = session.world
-        self._where = session.folder
+            raise UsageError("real processes keep real time", place=running.name, remedy=remedy, status=1)
+        self._running = running
+        self._world = running.world
+        self._where = running.folder
 
     async def facts(self) -> Mapping[str, Any]:
         """Returns the answer to the operation `time`."""
@@ -388,7 +389,7 @@ class TimeControl:
         from cluster._library.injection.faults import heal_by_id
 
         if any(each.text == text and [*each.ids] == [*ids] and each.ended is None for each in await self.actions()):
-            await heal_by_id(self._session, ids)
+            await heal_by_id(self._running, ids)
 
     async def compare(self) -> Comparison:
         """Compares the present outcome with the one that was left behind. It stops the cluster."""

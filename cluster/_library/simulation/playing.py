@@ -8,7 +8,8 @@ from cluster._base.config import ClusterSpec
 from cluster._experiments.execution.context import SIM, cluster_spec
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.model import Scenario
-from cluster._library.connection.session import SPEC, Session
+from cluster._library.connection.cluster_folder import SPEC
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.simulation.noting import note_spec
 from cluster._library.simulation.server.steps import SECONDS
 
@@ -41,14 +42,14 @@ def spec_of(scenario: Scenario) -> ClusterSpec:
     return replace(spec, store_options={"show": True}) if scenario.shape.options.get("show") else spec
 
 
-async def begin(session: Session, lesson: Lesson) -> None:
+async def begin(running: RunningCluster, lesson: Lesson) -> None:
     """Begins it in a cluster that has no hosts yet, was made to play, and has the scenario's spec and seed.
 
     The time stays at 0. Raises UsageError if the simulator cannot run the scenario."""
-    note_spec(session.world, session.folder / SPEC)
-    await session.world.call("play", **asdict(lesson))
+    note_spec(running.world, running.folder / SPEC)
+    await running.world.call("play", **asdict(lesson))
 
 
-async def reach_first_stop(session: Session, lesson: Lesson) -> None:
-    if not (await session.world.call("choices"))["play"]["said"]:
-        await session.world.call("step", to=SECONDS, seconds=lesson.times[0] + _LATENESS, kinds=[], hosts=[])
+async def reach_first_stop(running: RunningCluster, lesson: Lesson) -> None:
+    if not (await running.world.call("choices"))["play"]["said"]:
+        await running.world.call("step", to=SECONDS, seconds=lesson.times[0] + _LATENESS, kinds=[], hosts=[])

@@ -17,7 +17,7 @@ from cluster._base.config import ENGINES, PROFILES, UNSAFE_SYSCTLS, ClusterSpec,
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.upstream import check_engine_takes_options
 from cluster._kubernetes.api.core import sysctls
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.lifecycle.addons import upstream_servers
 from cluster._library.lifecycle.certificates import DAYS
 from cluster._library.spec import added, kubelet_options, scheduler_config, timer_options

@@ -13,7 +13,7 @@ from cluster._base.config import PROFILES, ClusterSpec, Timing
 from cluster._base.errors import UsageError
 from cluster._base.timer_support import check_timers
 from cluster._base.timers import TIMERS, Timers
-from cluster._library.connection.session import SPEC, SPEC_COPY
+from cluster._library.connection.cluster_folder import SPEC, SPEC_COPY
 from cluster._library.spec.replacements import NONE
 
 OPTION, DEFAULT = "--timer", "default"

@@ -26,7 +26,8 @@ from cluster._experiments.execution.backups import OLD_BACKUP, Backup, open_back
 from cluster._experiments.scenario.actions import MOST_BUMP
 from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, CertificateStore
 from cluster._kubernetes.topology import members
-from cluster._library.connection.session import SPEC, Session, load_spec, save_spec, suggest
+from cluster._library.connection.cluster_folder import SPEC, load_spec, save_spec, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.connection.store_clients import raft_only
 from cluster._library.doctor.finding import some
 from cluster._library.doctor.machine import check_ports
@@ -156,15 +157,15 @@ def _inferred(spec: ClusterSpec) -> str:
     )
 
 
-async def take(session: Session, file: Path, member: str = "") -> dict[str, Any]:
+async def take(running: RunningCluster, file: Path, member: str = "") -> dict[str, Any]:
     """Write a backup of a running cluster to `file`, read from `member` or else from a follower."""
-    store, admin = await raft_only(session, "store backup")
-    if member and member not in members(session.spec):
-        raise UsageError(f"{member!r} is no member", place="--member", remedy=", ".join(members(session.spec)))
-    aside = AtomicFile(file, session.folder)  # first: it may fail
+    store, admin = await raft_only(running, "store backup")
+    if member and member not in members(running.spec):
+        raise UsageError(f"{member!r} is no member", place="--member", remedy=", ".join(members(running.spec)))
+    aside = AtomicFile(file, running.folder)  # first: it may fail
     try:
-        backup = await _open(store, admin, member, session.name)
-        return await write(backup, aside, Setup.of(session.folder, session.spec))
+        backup = await _open(store, admin, member, running.name)
+        return await write(backup, aside, Setup.of(running.folder, running.spec))
     except BaseException:
         aside.discard()
         raise

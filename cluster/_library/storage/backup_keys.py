@@ -12,7 +12,7 @@ from cluster._base.overwriting import refuse_input, require_room
 from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
 from cluster._kubernetes.pki.encryption_at_rest import build_encryption_config, read_encryption_config
 from cluster._kubernetes.topology import apiservers
-from cluster._library.connection.session import API_TIMEOUT, Session
+from cluster._library.connection.running_cluster import API_TIMEOUT, RunningCluster
 from cluster._library.lifecycle.certificates import PKI
 
 
@@ -68,11 +68,11 @@ def _keys_of(where: Path) -> dict[str, bytes]:
     return dict(read_encryption_config(str(there)).keys) if there.exists() else {}
 
 
-async def reload_keys(session: Session) -> tuple[list[str], list[str]]:
+async def reload_keys(running: RunningCluster) -> tuple[list[str], list[str]]:
     """Lets every apiserver that runs read the keys again. Returns those that did, and those that did not answer."""
     reloaded, silent = list[str](), list[str]()
-    rpc, hosts = await session.rpc(), (await session.world.status())["hosts"]
-    for name in sorted(apiservers(session.spec)):
+    rpc, hosts = await running.rpc(), (await running.world.status())["hosts"]
+    for name in sorted(apiservers(running.spec)):
         if hosts.get(name, {}).get("state", "dead") == "dead":
             continue
         try:

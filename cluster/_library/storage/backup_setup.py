@@ -16,7 +16,6 @@ from cluster._kubernetes.api.kubelet_settings import settings_of
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
 from cluster._kubernetes.apiserver.audit.policy import parse_policy
 from cluster._kubernetes.topology import store_machines, workers
-from cluster._library.connection.session import stored_form
 from cluster._library.spec import audit_policy
 from cluster._library.storage.stored_objects import objects, service_subnets
 from store.mvcc.space import Space
@@ -40,7 +39,7 @@ class Setup:
             return cls(spec)
 
     def encode(self) -> str:
-        return json.dumps({**asdict(self), "spec": stored_form(self.spec)})
+        return json.dumps(asdict(self))
 
     @classmethod
     def decode(cls, text: str) -> Setup:

@@ -8,7 +8,7 @@ from cluster._base.config import OWN_KEY_SPACE, ClusterSpec, parse
 from cluster._base.errors import HaltError, UsageError
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.topology import members, store_config
-from cluster._library.connection.session import suggest
+from cluster._library.connection.cluster_folder import suggest
 from cluster._world.proc.disk.read_only import ReadOnlyDisk
 from cluster._world.proc.layout import Layout
 from store.config import Config

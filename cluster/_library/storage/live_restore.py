@@ -10,8 +10,8 @@ from cluster._base.errors import UsageError
 from cluster._experiments.execution.backups import Backup
 from cluster._experiments.execution.membership import needs_raft
 from cluster._experiments.history.restores import Revisions
+from cluster._library.connection.cluster_folder import suggest
 from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.connection.session import suggest
 from cluster._library.injection.custody import as_own_run
 from cluster._library.simulation.files import is_simulated
 from cluster._library.storage.backup import (
@@ -88,7 +88,7 @@ async def _give_keys(running: RunningCluster, file: Path, needed: Iterable[str])
     """Gives the apiservers the backup's keys before they meet its objects. Returns those that did not answer."""
     if is_simulated(running.folder) or not take_keys(running.folder, file, needed):
         return []
-    _, silent = await reload_keys(running.session)
+    _, silent = await reload_keys(running)
     return silent
 
 

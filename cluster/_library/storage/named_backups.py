@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 from cluster._base.durable import make_folder, replace_file
 from cluster._experiments.execution.backups import Backup, file_in_memory
-from cluster._library.connection.session import load_spec
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.storage.backup_setup import Setup
 from store.backup import read_parts, verify, write_backup
 

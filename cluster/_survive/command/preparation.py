@@ -114,8 +114,8 @@ def _in_files(sources: Sources, options: Options, home: Path, earlier: Baseline 
 
 def _in_cluster(given: Arguments, sources: Sources, options: Options, home: Path) -> _Found:
     from cluster._experiments.execution.cluster_setup import check_pod_network_fits
+    from cluster._library.connection.cluster_folder import nearest
     from cluster._library.connection.loops import ThreadLoop
-    from cluster._library.connection.session import nearest
     from cluster._library.experiments.runs import spec_to_run_on
     from cluster._survive.sources import running_cluster
 

@@ -6,7 +6,8 @@ from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object
-from cluster._library.connection.session import Session, hides_faults
+from cluster._library.connection.cluster_folder import hides_faults
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.experiments.runs import spec_to_run_on
 from cluster._library.injection.fault_list import current_status
 from cluster._survive.application.model import AUTOSCALER, BUDGET, CLAIM, WORKLOAD_KINDS, Application, Manifest
@@ -42,9 +43,9 @@ async def read_cluster(where: Path, namespace: str, notes: list[str]) -> tuple[l
         text = f"the cluster {where.name} was started with --timer, so Kubernetes' times do not follow from it"
         raise UsageError(text, place="--cluster", remedy=remedy)
     found: list[Object] = []
-    async with Session.at(where) as session:
-        client = await session.client()
-        faults = by_fault(faults_in(await current_status(session)))
+    async with RunningCluster.at(where) as running:
+        client = await running.client()
+        faults = by_fault(faults_in(await current_status(running)))
         nodes = (await client.list("Node"))["items"]
         found += (await client.list("StorageClass"))["items"]
         for kind in _KINDS:

@@ -13,6 +13,7 @@ differs on other systems.
 
 A worker that makes many runs forks each fork server from one template (`supervisor/template.py`).
 
-`launch.py` starts and ends a cluster, `world.py` is the interface to one that runs. `layout.py` names its files.
+`launch.py` starts and ends a cluster, and `layout.py` names its files. `world.py` is the client of one that runs, and
+`remote_world.py` the part of it that the client of a simulated cluster shares.
 `supervisor/` has the fork server, the supervisor and the containers, `transport/` the bus, `disk/` the disks.
 """

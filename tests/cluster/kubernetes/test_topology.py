@@ -7,7 +7,7 @@ import pytest
 from cluster._base.config import ClusterSpec, parse
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import members, nearest, placements, store_machines
-from cluster._library.connection.session import load_spec, save_spec
+from cluster._library.connection.cluster_folder import load_spec, save_spec
 from cluster._library.lifecycle.boot import proc_config
 from cluster._library.spec.options import make_spec, with_saved_flags
 

@@ -527,7 +527,7 @@ def test_a_running_cluster_is_read_like_an_export(monkeypatch):
         return {"rules": [], "held": []}
 
     monkeypatch.setattr(running_cluster, "current_status", without_faults)
-    monkeypatch.setattr(running_cluster, "Session", SimpleNamespace(at=lambda where: nullcontext(Cluster())))
+    monkeypatch.setattr(running_cluster, "RunningCluster", SimpleNamespace(at=lambda where: nullcontext(Cluster())))
     monkeypatch.setattr(running_cluster, "spec_to_run_on", lambda where: ClusterSpec(runtime="container"))
     notes = []
     manifests, _ = asyncio.run(running_cluster.read_cluster(Path("dev"), "", notes))

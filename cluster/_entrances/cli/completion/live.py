@@ -8,7 +8,8 @@ from collections.abc import Awaitable, Callable
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.cli.typed_line import TypedLine
 from cluster._kubernetes.api.meta import Object
-from cluster._library.connection.session import Session, hides_faults
+from cluster._library.connection.cluster_folder import hides_faults
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.kinds import DEFINITION, api_kind, resolve
 from cluster._world.held_faults.listing import by_fault, faults_in
 from cluster._world.wire import WireError
@@ -20,15 +21,15 @@ PATIENCE = 2.0
 def hosts(line: TypedLine) -> dict[str, str]:
     """Returns each host with its machine."""
 
-    async def question(session: Session) -> dict[str, str]:
-        return {name: host["machine"] for name, host in (await session.world.call("hosts")).items()}
+    async def question(running: RunningCluster) -> dict[str, str]:
+        return {name: host["machine"] for name, host in (await running.world.call("hosts")).items()}
 
     return _ask(line, question) or {}
 
 
 def fault_ids(line: TypedLine) -> list[str]:
-    async def question(session: Session) -> list[str]:
-        return [] if hides_faults(session.folder) else list(by_fault(faults_in(await session.world.status())))
+    async def question(running: RunningCluster) -> list[str]:
+        return [] if hides_faults(running.folder) else list(by_fault(faults_in(await running.world.status())))
 
     return _ask(line, question) or []
 
@@ -36,8 +37,8 @@ def fault_ids(line: TypedLine) -> list[str]:
 def objects(line: TypedLine, word: str) -> list[Object]:
     """Returns the objects of the kind that `word` names, in the namespace of the line."""
 
-    async def question(session: Session) -> list[Object]:
-        client = await session.client()
+    async def question(running: RunningCluster) -> list[Object]:
+        client = await running.client()
         kind = (await resolve(client, [word]))[0].kind
         namespace = (["default", *line.values("--namespace")][-1] or "default") if kind.namespaced else ""
         return list((await client.list(api_kind(kind), namespace))["items"])
@@ -49,13 +50,13 @@ def custom_kinds(line: TypedLine) -> list[str]:
     return [each["spec"]["names"]["plural"] for each in objects(line, DEFINITION)]
 
 
-def _ask[T](line: TypedLine, question: Callable[[Session], Awaitable[T]]) -> T | None:
+def _ask[T](line: TypedLine, question: Callable[[RunningCluster], Awaitable[T]]) -> T | None:
     async def ask() -> T:
         async with (
             asyncio.timeout(PATIENCE),
-            Session(["dev", *line.values("--cluster")][-1], observer=True, time="follows") as session,
+            RunningCluster.named(["dev", *line.values("--cluster")][-1], observer=True, time="follows") as running,
         ):
-            return await question(session)
+            return await question(running)
 
     # Closing the connection to a supervisor that stands still can block too, where no timeout of asyncio reaches.
     last_resort = threading.Timer(2 * PATIENCE, os._exit, (0,))

@@ -11,7 +11,7 @@ from cluster._base.program import command_line
 from cluster._base.state_search import is_above
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.doctor.examine import examine, exists
 from cluster._library.doctor.finding import Finding, summed_up
 from cluster._library.lifecycle.whereabouts import others_than, reminder

@@ -21,7 +21,7 @@ from cluster._kubernetes.api.meta import (
 from cluster._kubernetes.api.quantity import format_bytes, format_cpu, resources
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers.rollout import find_new_replica_set
-from cluster._library.connection.session import folder
+from cluster._library.connection.cluster_folder import folder
 from cluster._library.explanation.stored_secrets import secrets_in_folder
 
 Section = tuple[str, str | tuple[str, ...] | Sequence[str]]

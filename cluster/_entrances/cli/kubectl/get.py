@@ -16,7 +16,8 @@ from cluster._entrances.cli.traffic import explain_low_ports, explain_missing_ad
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, revision_of
 from cluster._kubernetes.client.client import Client, WatchOptions
-from cluster._library.connection.session import Session, suggest
+from cluster._library.connection.cluster_folder import suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
 
 # ── get ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -75,8 +76,8 @@ async def get_command(
     )
     if everywhere and any(name for _, name in named):
         raise UsageError("a resource cannot be retrieved by name across all namespaces", place="-A")
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         wanted = await resolve(client, words)
         if flags["follow"] and len(wanted) > 1:
             raise UsageError("one kind at a time can be watched", place="-w")
@@ -84,24 +85,24 @@ async def get_command(
         show = _get_whole if view.output in ("yaml", "json", "name") else _get_tables
         seen = await show(client, wanted, view, missing)
         if show is _get_tables and not seen.widths and any(target.kind.key == "Pod" for target in wanted):
-            _point_to_members(session)
+            _point_to_members(running)
         if flags["follow"] and not missing.status:
-            with session.world.following():
-                await _follow(session, wanted[0], view, seen)
+            with running.world.following():
+                await _follow(running, wanted[0], view, seen)
         if view.headers and view.output in ("", "wide") and any(target.kind.kind == "Service" for target in wanted):
-            explain_low_ports(session)
+            explain_low_ports(running)
         if view.headers and view.output in ("", "wide"):
-            if session.spec.addresses.private:
+            if running.spec.addresses.private:
                 from cluster._entrances.cli.ways_in import explain_ways_in  # other clusters do without this import
 
-                await explain_ways_in(session, wanted, view.namespace, view.labels, view.fields)
-            await explain_missing_addons(session, {target.kind.key for target in wanted}, view.namespace)
+                await explain_ways_in(running, wanted, view.namespace, view.labels, view.fields)
+            await explain_missing_addons(running, {target.kind.key for target in wanted}, view.namespace)
         return missing.status
 
 
-def _point_to_members(session: Session) -> None:
-    if session.spec.federation is not None and session.spec.federation.members:
-        flags = " or ".join(f"--cluster {name}" for name in session.spec.federation.members)
+def _point_to_members(running: RunningCluster) -> None:
+    if running.spec.federation is not None and running.spec.federation.members:
+        flags = " or ".join(f"--cluster {name}" for name in running.spec.federation.members)
         print(f"note: a hub runs no pods; for those of a member, use {flags}", file=sys.stderr, flush=True)
 
 
@@ -228,9 +229,9 @@ def _row(row: Sequence[str], obj: Object, kind: Kind, view: GetOptions, prefixed
     return cells
 
 
-async def _follow(session: Session, target: ResourceTarget, view: GetOptions, seen: WatchPosition) -> None:
+async def _follow(running: RunningCluster, target: ResourceTarget, view: GetOptions, seen: WatchPosition) -> None:
     """Print objects as they change, and resume a broken watch. Raises UsageError when the cluster stops."""
-    client = await session.client()
+    client = await running.client()
     fields = ",".join(x for x in (view.fields, f"metadata.name={target.name}" if target.name else "") if x)
     namespace = scope(target.kind, view.namespace)
     while True:
@@ -241,14 +242,14 @@ async def _follow(session: Session, target: ResourceTarget, view: GetOptions, se
                     obj = event["object"]
                     seen.version = str(revision_of(obj)) or seen.version
                     if event["type"] != "BOOKMARK":
-                        _print_change(target.kind, obj, view, seen, session.world.wall_time())
+                        _print_change(target.kind, obj, view, seen, running.world.wall_time())
         except StatusError as error:
             if error.reason not in ("StreamBroken", "ServiceUnavailable", "Timeout", "TooManyRequests"):
                 raise
             await asyncio.sleep(0.2)
-        if session.world.has_lost_supervisor():
-            remedy = f"start it with {suggest(session.folder, 'up')}, and watch again"
-            raise UsageError("the cluster has stopped", place=str(session.folder), remedy=remedy, status=1)
+        if running.world.has_lost_supervisor():
+            remedy = f"start it with {suggest(running.folder, 'up')}, and watch again"
+            raise UsageError("the cluster has stopped", place=str(running.folder), remedy=remedy, status=1)
 
 
 def _print_change(kind: Kind, obj: Object, view: GetOptions, seen: WatchPosition, now: float) -> None:
@@ -291,8 +292,8 @@ async def describe_command(words: tuple[str, ...], namespace: str, everywhere: b
 
     split(words)
     missing = NotFoundErrors(False)
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         first, wanted = True, await resolve(client, words)
         secrets = known_secrets(cluster)
         for target in wanted:
@@ -306,7 +307,7 @@ async def describe_command(words: tuple[str, ...], namespace: str, everywhere: b
             for obj in found:
                 print("" if first else "\n\n", end="")
                 first = False
-                print(await describe(client, target.kind, obj, session.world.wall_time()))
+                print(await describe(client, target.kind, obj, running.world.wall_time()))
         if first and not missing.status:
             print_none_found("" if everywhere or not wanted[0].kind.namespaced else namespace)
         missing.print_all()

@@ -15,7 +15,7 @@ from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, uid_of
 from cluster._kubernetes.client.client import Client, strict_validation
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.apply import apply_object, in_namespace
 from cluster._library.objects.batches import batches
 from cluster._library.objects.kinds import BUILT_IN, api_kind, load_kind_table, may_be_custom, resolve, split
@@ -133,8 +133,8 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
         if not document.object["metadata"].get("name"):
             place = document.place_of("metadata")
             raise UsageError("metadata.name: Required value: apply needs a name", place=place, remedy="or use `create`")
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         kinds = await _kinds(client, found)
 
         async def apply(obj: Object) -> str:
@@ -146,15 +146,15 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
             return _result_text(kind, done, what, output, dry_run)
 
         status = await _each(definitions_first(found), "applying", apply)
-        await _warn_of_unenforced(session, found)
+        await _warn_of_unenforced(running, found)
         return status
 
 
-async def _warn_of_unenforced(session: Session, found: Sequence[Document]) -> None:
+async def _warn_of_unenforced(running: RunningCluster, found: Sequence[Document]) -> None:
     if any(document.object.get("kind") == "NetworkPolicy" for document in found):
         from cluster._library.connection.policies import NOT_ENFORCED, REMEDY, why_not_enforced
 
-        for why in await why_not_enforced(session.folder):
+        for why in await why_not_enforced(running.folder):
             print(f"Warning: {NOT_ENFORCED}: {why}; {REMEDY}", file=sys.stderr)
 
 
@@ -198,8 +198,8 @@ async def create_command(
             kind = BUILT_IN.kind_of_object(document.object)
             print(_result_text(kind, in_namespace(kind, document.object, namespace), "created", output, dry))
         return 0
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         kinds = await _kinds(client, found)
 
         async def create(obj: Object) -> str:
@@ -213,7 +213,7 @@ async def create_command(
             return _result_text(kind, done, "created", output, dry)
 
         status = await _each(definitions_first(found), "creating", create)
-        await _warn_of_unenforced(session, found)
+        await _warn_of_unenforced(running, found)
         return status
 
 
@@ -254,8 +254,8 @@ async def delete_command(
     given = _to_delete(files) if files else []
     if not files and any(not name for _, name in split(words)) and not flags["labels"] and not flags["everything"]:
         raise UsageError("names are missing", place="delete", remedy=_WHICH_OBJECTS)
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         if files:
             found, unknown = await _in_files(client, given, namespace)
         else:
@@ -364,8 +364,8 @@ async def label_command(words: tuple[str, ...], namespace: str, cluster: str, **
         raise UsageError("no label is given", place="label", remedy="KEY=VALUE, or KEY- to remove it")
     if any(not name for _, name in split(rest)) and not flags["selector"] and not flags["everything"]:
         raise UsageError("a name is missing", place="label", remedy=_WHICH_OBJECTS)
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         objects: list[tuple[Kind, Object]] = []
         for target in await resolve(client, rest):
             where = scope(target.kind, namespace)

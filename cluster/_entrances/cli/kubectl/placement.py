@@ -16,7 +16,7 @@ from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.scheduler.cycle import kinds_needed
 from cluster._kubernetes.scheduler.explain import Explanation, Listed, NodeExplanation, ahead, explain, snapshot_of
 from cluster._kubernetes.scheduler.infos import PodInfo
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 
 
 @click.command("placement")
@@ -38,18 +38,18 @@ async def placement_command(words: tuple[str, ...], namespace: str, cluster: str
     placement deployment/web -o json"""
     if len(words) > 2:
         raise UsageError("name one pod", place=" ".join(("placement", *words)), remedy="placement POD")
-    async with Session(cluster) as session:
-        client = await session.client()
-        if (federation := session.spec.federation) is not None:
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
+        if (federation := running.spec.federation) is not None:
             from cluster._entrances.cli.kubectl import placement_on_hub as on_hub
 
             placed = await on_hub.explain_on_hub(client, words, namespace, federation.failover)
             print(out.to_json(on_hub.as_data(placed)) if output else "\n".join(on_hub.as_text(placed)))
             return 0
         pod = await find_pod(client, "/".join(words), namespace, silent=bool(output))
-        profiles, name = profiles_of(session.spec.scheduler_config), scheduler_name(pod)
+        profiles, name = profiles_of(running.spec.scheduler_config), scheduler_name(pod)
         found = explain(pod, snapshot_of(await _listed(client, pod)), profiles.get(name, DEFAULT))
-        configured = bool(session.spec.scheduler_config)
+        configured = bool(running.spec.scheduler_config)
     if output:
         print(out.to_json(as_data(found) | {"schedulerName": name, "hasProfile": name in profiles}))
         return 0

@@ -16,7 +16,8 @@ from cluster._entrances.cli.kubectl.objects import namespace_options
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.client.client import Client
-from cluster._library.connection.session import Session, suggest
+from cluster._library.connection.cluster_folder import suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.kinds import api_kind, resolve
 from cluster._library.objects.pods import container_of, kubelet_of
 from cluster._library.spec.option_names import cluster_option
@@ -48,10 +49,10 @@ async def find_pod(client: Client, word: str, namespace: str, *, silent: bool = 
     return pods[0]
 
 
-async def _kubelet(session: Session, pod: Object) -> str:
+async def _kubelet(running: RunningCluster, pod: Object) -> str:
     """The pod's kubelet. UsageError if it does not run."""
     kubelet = kubelet_of(pod)
-    await session.require_running(kubelet)
+    await running.require_running(kubelet)
     return kubelet
 
 
@@ -104,8 +105,8 @@ async def _logs_of_cluster(pod: str | None, namespace: str, cluster: str, flags:
         return await print_journal(cluster, flags)
     if flags["component"]:
         return await print_component_log(cluster, flags)
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         if pod:
             found = [await find_pod(client, pod, namespace)]
         else:
@@ -113,15 +114,15 @@ async def _logs_of_cluster(pod: str | None, namespace: str, cluster: str, flags:
             if not found:
                 print(f"No resources found in {namespace} namespace.", file=sys.stderr)
         if flags["follow"]:
-            with session.world.following():
-                await asyncio.gather(*(_log(session, p, flags) for p in found))
+            with running.world.following():
+                await asyncio.gather(*(_log(running, p, flags) for p in found))
         else:
             for one in found:
-                await _log(session, one, flags)
+                await _log(running, one, flags)
     return 0
 
 
-async def _log(session: Session, pod: Object, flags: dict[str, Any]) -> None:
+async def _log(running: RunningCluster, pod: Object, flags: dict[str, Any]) -> None:
     body = {
         "namespace": pod["metadata"]["namespace"],
         "pod": name_of(pod),
@@ -132,7 +133,7 @@ async def _log(session: Session, pod: Object, flags: dict[str, Any]) -> None:
         "within": flags["since"],
     }
     prefix = f"[pod/{body['pod']}/{body['container']}] ".encode() if flags["prefix"] else b""
-    kubelet, rpc = await _kubelet(session, pod), await session.rpc()
+    kubelet, rpc = await _kubelet(running, pod), await running.rpc()
     rest = b""
     try:
         async with rpc.stream(kubelet, "kubelet.logs", body) as chunks:
@@ -142,7 +143,7 @@ async def _log(session: Session, pod: Object, flags: dict[str, Any]) -> None:
         if error.reason != "StreamBroken":
             raise
         text = f"{kubelet} does not answer (any more): {error.message}"
-        raise UsageError(text, remedy=f"see {suggest(session.folder, 'status')} and `faults`", status=1) from None
+        raise UsageError(text, remedy=f"see {suggest(running.folder, 'status')} and `faults`", status=1) from None
     if rest:
         _write(prefix + rest + b"\n")
 
@@ -191,9 +192,9 @@ async def exec_command(
             "-i and -t are ignored: exec has no standard input or terminal here; kubectl exec -it has", file=sys.stderr
         )
     timeout = parse_duration(flags["timeout"], place="--timeout")
-    async with Session(cluster) as session:
-        found = await find_pod(await session.client(), pod, namespace, silent=True)
-        answer = await _execute(session, found, container_of(found, container), argv, timeout)
+    async with RunningCluster.named(cluster) as running:
+        found = await find_pod(await running.client(), pod, namespace, silent=True)
+        answer = await _execute(running, found, container_of(found, container), argv, timeout)
     _write(_bytes(answer["stdout"]))
     _write(_bytes(answer["stderr"]), error=True)
     code = int(answer["code"])
@@ -202,7 +203,7 @@ async def exec_command(
     return code
 
 
-async def _execute(session: Session, pod: Object, container: str, argv: Sequence[str], timeout: float) -> Object:
+async def _execute(running: RunningCluster, pod: Object, container: str, argv: Sequence[str], timeout: float) -> Object:
     body = {
         "namespace": pod["metadata"]["namespace"],
         "pod": name_of(pod),
@@ -210,7 +211,7 @@ async def _execute(session: Session, pod: Object, container: str, argv: Sequence
         "argv": list(argv),
         "timeout": timeout,
     }
-    kubelet = await _kubelet(session, pod)
-    rpc = await session.rpc()
+    kubelet = await _kubelet(running, pod)
+    rpc = await running.rpc()
     answer: Object = await rpc.call(kubelet, "kubelet.exec", body, timeout=timeout + 1.0)
     return answer

@@ -13,7 +13,7 @@ from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.meta import Object, key_of, name_of, namespace_of
 from cluster._kubernetes.api.quantity import bytes_of, cpu_millis
 from cluster._kubernetes.client.client import Client
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.kinds import BUILT_IN
 
 Figures = dict[str, int]
@@ -45,8 +45,8 @@ async def top_command(words: tuple[str, ...], namespace: str, cluster: str, **fl
         raise UsageError("a name and a selector cannot be mixed", place="-l")
     if name and flags["everywhere"]:
         raise UsageError("a resource cannot be retrieved by name across all namespaces", place="-A")
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         if kind == "Node":
             columns, rows = await _nodes(client, name, flags)
         else:

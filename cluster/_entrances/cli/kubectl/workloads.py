@@ -18,7 +18,7 @@ from cluster._kubernetes.api.meta import Object, condition, generation_of, name_
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers import controller_revisions
 from cluster._kubernetes.controllers import rollout as rules
-from cluster._library.connection.session import Session
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.kinds import ResourceTarget, resolve, split
 from cluster._world.decisions.values import subject_of
 
@@ -40,8 +40,8 @@ async def scale_command(words: tuple[str, ...], replicas: int, current: int, nam
     scale deployment/web --replicas=3"""
     split(words)
     status = 0
-    async with Session(cluster) as session:
-        client = await session.client()
+    async with RunningCluster.named(cluster) as running:
+        client = await running.client()
         for target in await _named(client, words, SCALABLE):
             try:
                 await set_replicas(client, target, namespace, replicas, current)
@@ -116,11 +116,11 @@ async def rollout_command(action: str, words: tuple[str, ...], namespace: str, c
         parse_duration(flags["timeout"], place="--timeout"),
         ("Deployment",) if action in ("pause", "resume") else ROLLED,
     )
-    async with Session(cluster) as session:
-        if action == "undo" and session.spec.federation is not None:
+    async with RunningCluster.named(cluster) as running:
+        if action == "undo" and running.spec.federation is not None:
             remedy = "apply the earlier manifest to the hub"
             raise UsageError("a hub keeps no earlier revisions", place="rollout undo", remedy=remedy, status=1)
-        client = await session.client()
+        client = await running.client()
         status, wanted = 0, await _named(client, words, rolled)
         for target in wanted:
             obj = await client.get(target.kind.kind, target.name, scope(target.kind, namespace))
@@ -128,7 +128,7 @@ async def rollout_command(action: str, words: tuple[str, ...], namespace: str, c
                 try:
                     status |= await rollout_status(client, target, namespace, limit, follow=flags["follow"])
                 except UnfinishedRolloutError as error:
-                    raise _with_cause(error, session.folder, obj) from None
+                    raise _with_cause(error, running.folder, obj) from None
             else:
                 status |= await _ACTIONS[action](client, target, obj, flags)
         return status

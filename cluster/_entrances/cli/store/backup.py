@@ -12,7 +12,8 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.execution.backups import OLD_BACKUP
-from cluster._library.connection.session import Session, folder, own_folder, suggest
+from cluster._library.connection.cluster_folder import folder, own_folder, suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.lifecycle.subfolders import prepare_for_new
 from cluster._library.notices import warn_of_private_file
 from cluster._library.storage.backup import MOST, inspect, restore_cluster, take, take_from_disk
@@ -58,13 +59,13 @@ async def backup_command(file: Path, member: str, output: str, cluster: str, fro
         data = await take_from_disk(folder(cluster), file, member)
         _warn_if_secret(folder(cluster), file)
         return _say(output, data, f"{file} from the disk of {data['member']}: {_summary(data)}")
-    session = Session(cluster)
-    if not is_running(Layout.of(session.folder)):
-        remedy = f"start it with {suggest(session.folder, 'up')}, or add --from-disk"
-        raise UsageError("no cluster is up here", place=str(session.folder), remedy=remedy, status=1)
-    async with session:
-        data = await take(session, file, member)
-    _warn_if_secret(session.folder, file)
+    running = RunningCluster.named(cluster)
+    if not is_running(Layout.of(running.folder)):
+        remedy = f"start it with {suggest(running.folder, 'up')}, or add --from-disk"
+        raise UsageError("no cluster is up here", place=str(running.folder), remedy=remedy, status=1)
+    async with running:
+        data = await take(running, file, member)
+    _warn_if_secret(running.folder, file)
     return _say(output, data, f"{file} from {data['member']}: {_summary(data)}")
 
 

@@ -15,7 +15,8 @@ from cluster._entrances.cli.store.backup import backup_command, restore_command,
 from cluster._entrances.cli.store.members import member_group
 from cluster._entrances.cli.store.recover import recover_command
 from cluster._kubernetes.topology import members
-from cluster._library.connection.session import Session, suggest
+from cluster._library.connection.cluster_folder import suggest
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.connection.store_clients import SAME_REVISIONS, MaintenanceClient, maintenance_client, raft_only
 from cluster._library.spec.option_names import renamed
 from cluster._world.proc.layout import Layout
@@ -38,11 +39,11 @@ CONFLICTS_TIMEOUT = 5.0
 @command
 async def conflicts_command(limit: int, output: str, cluster: str) -> int:
     """List acknowledged writes that lost against concurrent ones, the newest last (engine eventual)."""
-    async with Session(cluster) as session:
-        if session.spec.engine != "eventual":
+    async with RunningCluster.named(cluster) as running:
+        if running.spec.engine != "eventual":
             remedy = "only a cluster of `up --store eventual` has them"
-            raise UsageError(f"engine {session.spec.engine} has no conflicts", place="store conflicts", remedy=remedy)
-        store, names = await session.store(), members(session.spec)
+            raise UsageError(f"engine {running.spec.engine} has no conflicts", place="store conflicts", remedy=remedy)
+        store, names = await running.store(), members(running.spec)
         answers = await asyncio.gather(*(_conflicts(store, name, limit) for name in names))
     by_name = dict(zip(names, answers, strict=True))
     counts = [
@@ -136,10 +137,10 @@ class MemberReport:
     state: str
 
 
-async def member_reports(session: Session) -> list[MemberReport]:
+async def member_reports(running: RunningCluster) -> list[MemberReport]:
     """The reports of all members, requested at once."""
-    store, names = await session.store(), members(session.spec)
-    hosts = await session.world.call("hosts")
+    store, names = await running.store(), members(running.spec)
+    hosts = await running.world.call("hosts")
     waits = {name: _RUNNING_TIMEOUT if hosts.get(name, {}).get("state") == "running" else ANSWER for name in names}
     answers = await asyncio.gather(*(_answer(store.status(name, timeout=waits[name])) for name in names))
     return [
@@ -163,11 +164,11 @@ def leader_among(found: Sequence[MemberReport]) -> MemberStatus | None:
     return max(leaders, key=lambda status: status.term, default=None)
 
 
-async def disks(session: Session) -> dict[str, int]:
+async def disks(running: RunningCluster) -> dict[str, int]:
     """The id of the disk with which each member may vote, as the leader knows it; {} without one, or without raft."""
-    if session.spec.engine != "raft":
+    if running.spec.engine != "raft":
         return {}
-    _, admin = await raft_only(session, "store status")
+    _, admin = await raft_only(running, "store status")
     try:
         return {member.name: member.disk_id for member in (await admin.members(timeout=ANSWER)).members}
     except StatusError:
@@ -234,11 +235,11 @@ def row(data: dict[str, Any]) -> list[str]:
     return [data["name"], data["role"], *[str(word) for word in words]]
 
 
-def _no_leader(session: Session, found: Sequence[MemberReport]) -> str:
+def _no_leader(running: RunningCluster, found: Sequence[MemberReport]) -> str:
     answering = sum(one.status is not None for one in found)
     if 2 * answering <= len(found):
         return "no leader: a majority of the members must run and reach each other"
-    hint = suggest(session.folder, "why leader:store")
+    hint = suggest(running.folder, "why leader:store")
     return f"no leader, although {answering} of {len(found)} members answer; {hint} gives the reason"
 
 
@@ -247,20 +248,20 @@ def _no_leader(session: Session, found: Sequence[MemberReport]) -> str:
 @command
 async def status_command(output: str, cluster: str) -> int:
     """Show each member: role, term, applied entries, lag behind the leader, sizes. Exit status 1 without a leader."""
-    async with Session(cluster, time="looks") as session:
-        found, known_disks = await member_reports(session), await disks(session)
-        log, leader = Layout.of(session.folder).log, leader_among(found)
+    async with RunningCluster.named(cluster, time="looks") as running:
+        found, known_disks = await member_reports(running), await disks(running)
+        log, leader = Layout.of(running.folder).log, leader_among(found)
         rows = [describe(one, leader, known_disks) for one in found]
         alarms: list[str] | None = sorted({alarm for one in found if one.status for alarm in one.status.alarms})
-        if session.spec.engine == "etcd":  # its alarms take a request of their own, which needs a leader
+        if running.spec.engine == "etcd":  # its alarms take a request of their own, which needs a leader
             rows, alarms = [_of_etcd(data) for data in rows], None
             if leader is not None:
                 with suppress(StatusError):
-                    alarms = sorted(await (await maintenance_client(session)).alarm(timeout=ANSWER))
+                    alarms = sorted(await (await maintenance_client(running)).alarm(timeout=ANSWER))
     table = out.render_table([*COLUMNS, "DISK"], [row(data) for data in rows])
     led = leader is not None or any(data.get("role") == "replica" for data in rows)
     notes = [f"alarms: {', '.join(alarms)}; `store alarm --help`"] if alarms else []
-    notes += [] if led else [_no_leader(session, found)]
+    notes += [] if led else [_no_leader(running, found)]
     for name in [data["name"] for data in rows if data.get("role") == OTHER_DISK]:
         remedy = f"`store member remove {name}`, then `store member add {name}`"
         notes.append(f"{name} has come back with another disk, and may not vote: {remedy}")
@@ -281,8 +282,8 @@ async def status_command(output: str, cluster: str) -> int:
 @command
 async def move_leader_command(member: str, output: str, cluster: str) -> int:
     """Make the member NAME the leader, or else the one with the most complete log."""
-    async with Session(cluster) as session:
-        _, admin = await raft_only(session, "store move-leader")
+    async with RunningCluster.named(cluster) as running:
+        _, admin = await raft_only(running, "store move-leader")
         leader = await admin.move_leader(member)
     print_result(output, {"leader": leader}, f"{leader} leads")
     return 0
@@ -309,8 +310,8 @@ async def compact_command(revision: int | None, keep: int | None, output: str, c
         raise UsageError(
             "REVISION and --keep-revisions exclude each other", place="store compact", remedy="leave one out"
         )
-    async with Session(cluster) as session:
-        store = await session.store()
+    async with RunningCluster.named(cluster) as running:
+        store = await running.store()
         at = revision if revision is not None else await store.revision(timeout=QUORUM_TIMEOUT) - (keep or 0)
         if at < 1:
             raise UsageError(
@@ -332,19 +333,19 @@ async def hash_command(revision: int | None, output: str, cluster: str) -> int:
     """Compare all keys of the members, at one revision, by a hash.
 
     Exit status 1 if they differ, or if a member does not answer."""
-    async with Session(cluster) as session:
-        store = await session.store()
-        if session.spec.engine not in SAME_REVISIONS:
+    async with RunningCluster.named(cluster) as running:
+        store = await running.store()
+        if running.spec.engine not in SAME_REVISIONS:
             if revision is not None:
                 raise UsageError(
-                    f"engine {session.spec.engine} has only the newest revision",
+                    f"engine {running.spec.engine} has only the newest revision",
                     place="--revision",
                     remedy="leave it out",
                 )
             at = 0
         else:
             at = revision or await store.revision(timeout=QUORUM_TIMEOUT)
-        rows = await asyncio.gather(*(_hash(store, name, at) for name in members(session.spec)))
+        rows = await asyncio.gather(*(_hash(store, name, at) for name in members(running.spec)))
     same = len({row["hash"] for row in rows}) == 1 and all(row["hash"] for row in rows)
     table = out.render_table(
         ["MEMBER", "REVISION", "HASH"],
@@ -385,8 +386,8 @@ async def alarm_command(action: str, output: str, cluster: str) -> int:
 
     The alarm NOSPACE means that the quota is used up, and that writes are refused. Delete keys, run `store compact`,
     and then run `store alarm clear`."""
-    async with Session(cluster) as session:
-        alarms = await (await maintenance_client(session)).alarm(action, timeout=QUORUM_TIMEOUT)
+    async with RunningCluster.named(cluster) as running:
+        alarms = await (await maintenance_client(running)).alarm(action, timeout=QUORUM_TIMEOUT)
     print_result(output, {"alarms": list(alarms)}, "\n".join(alarms) or "no alarms")
     return 0
 
@@ -399,13 +400,13 @@ async def quota_command(size: int | None, output: str, cluster: str) -> int:
     """Show the size of the key space and its limit, or set the limit to BYTES (0: none).
 
     Above the limit writes are refused, also after it was raised, until `store alarm clear`."""
-    async with Session(cluster) as session:
-        store, _ = await raft_only(session, "store quota")
+    async with RunningCluster.named(cluster) as running:
+        store, _ = await raft_only(running, "store quota")
         if size is not None:
             await store.quota(size, timeout=QUORUM_TIMEOUT)
-        found = await member_reports(session)
+        found = await member_reports(running)
     if (leader := leader_among(found)) is None:
-        raise StatusError("NoQuorum", _no_leader(session, found))
+        raise StatusError("NoQuorum", _no_leader(running, found))
     quota = octets(leader.quota) if leader.quota else ""
     size_now = octets(leader.size)
     print_result(
@@ -432,8 +433,8 @@ async def lease_command(action: str, number: int | None, output: str, cluster: s
     if number is None and action != "list":
         what = "SECONDS" if action == "grant" else "ID"
         raise UsageError(f"{what} is missing", place=f"store lease {action}", remedy=f"store lease {action} 60")
-    async with Session(cluster) as session:
-        store = await maintenance_client(session)
+    async with RunningCluster.named(cluster) as running:
+        store = await maintenance_client(running)
         data, text = await _lease(store, action, number or 0)
     print_result(output, data, text)
     return 0

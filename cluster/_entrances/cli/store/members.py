@@ -11,7 +11,6 @@ from cluster._entrances.python.handle import AsyncCluster
 from cluster._kubernetes.topology import store_machines
 from cluster._library.connection import changes
 from cluster._library.connection.running_cluster import RunningCluster, opened
-from cluster._library.connection.session import Session
 from cluster._library.connection.store_clients import raft_only
 from store.client.admin import Membership
 
@@ -50,10 +49,10 @@ def _say(output: str, data: Any, text: str) -> int:
 @command
 async def list_command(output: str, cluster: str) -> int:
     """List the members as the leader sees them. The column HAS is the index of a member's newest log entry."""
-    async with Session(cluster) as session:
-        _, administrator = await raft_only(session, "store member list")
+    async with RunningCluster.named(cluster) as running:
+        _, administrator = await raft_only(running, "store member list")
         now = await administrator.members()
-        hosts = await session.world.call("hosts")
+        hosts = await running.world.call("hosts")
     rows = [
         {**seat._asdict(), "lag": now.last - seat.match, **_place(hosts.get(seat.name, {}))} for seat in now.members
     ]

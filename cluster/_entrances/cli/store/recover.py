@@ -4,7 +4,7 @@ import click
 
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
-from cluster._library.connection.session import folder, suggest
+from cluster._library.connection.cluster_folder import folder, suggest
 from cluster._library.lifecycle.subfolders import refuse_from_below
 from cluster._library.storage.backup import recover
 

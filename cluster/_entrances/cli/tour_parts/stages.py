@@ -13,7 +13,6 @@ from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, name_of, uid_of
 from cluster._kubernetes.topology import ClusterPaths, placements
 from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.connection.session import Session
 from cluster._library.lifecycle import boot
 from cluster._library.spec import options
 from cluster._world.proc.launch import down
@@ -54,8 +53,8 @@ async def start_processes(tour: TourReport, plan: boot.Boot, where: Path) -> lis
     tour.title(f"1 Start a cluster of {spec.masters} masters and {spec.workers} workers")
     began = time.monotonic()
     seconds = (await boot.up(where, plan)).ready - began
-    async with Session(where.name) as session:
-        hosts = list((await session.world.status())["hosts"].values())
+    async with RunningCluster.named(where.name) as running:
+        hosts = list((await running.world.status())["hosts"].values())
     _show_machines(tour, {host["name"]: host["machine"] for host in hosts})
     alive = [h for h in hosts if _alive(h["pid"])]
     tour.data["up"] = {"ready_seconds": round(seconds, 3), "pids": {h["name"]: h["pid"] for h in hosts}}

@@ -16,8 +16,8 @@ from cluster._entrances.testing.baseline import place_of
 from cluster._experiments.execution.workloads.own_process import containers_of
 from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, name_of, namespace_of, owners_of, uid_of
 from cluster._kubernetes.api.pod_health import container_statuses
+from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.connection.running_cluster import TIMEOUT
-from cluster._library.connection.session import load_spec
 from cluster._library.objects.access import poll, unless_missing
 from cluster._world.proc.supervisor.container_protocol import ListedContainer
 from cluster._world.proc.supervisor.os_process import descendants, is_alive

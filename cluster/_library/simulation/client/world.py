@@ -22,16 +22,16 @@ from cluster._world.held_faults.owners import origin
 from cluster._world.host import Address, Disk, Envelope, Host, Refusal
 from cluster._world.journal import Record
 from cluster._world.proc import disk_swap
+from cluster._world.proc.remote_world import RemoteWorld
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.control_protocol import MAX_CONTROL, Message
-from cluster._world.proc.world import ProcWorld
 
 _ONLY_SIMULATED = frozenset({"choices", "time-before", "trace", "replace-disks", "files", "read", CHOOSE, PLAY})
 _MOST_DISK_BYTES = MAX_CONTROL - (1 << 20)
 """A new disk is one input of the simulation, and has to fit into one message with the names of its files."""
 
 
-class SimulatedWorld(ProcWorld):
+class SimulatedWorld(RemoteWorld):
     """A world that sends the supervisor's operations to the simulation. Its tasks must be `in_cluster_time`."""
 
     traces_inputs = True

@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver.config import HTTP_INPUT, HTTP_OVER_BUS
-from cluster._library.connection.session import CLIENT_MACHINE
+from cluster._library.connection.running_cluster import CLIENT_MACHINE
 from cluster._world.proc.supervisor.control_protocol import Message
 from cluster._world.rpc import Rpc, Stream
 from cluster._world.sim import SimWorld

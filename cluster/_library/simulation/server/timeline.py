@@ -7,7 +7,7 @@ from pathlib import Path
 from cluster._base.durable import private_opener, replace_file
 from cluster._base.listing import entries
 from cluster._base.user_sources import take_sources
-from cluster._library.connection.session import SPEC, SPEC_COPY
+from cluster._library.connection.cluster_folder import SPEC, SPEC_COPY
 from cluster._library.simulation import input_log
 from cluster._library.simulation.bursts import Bursts
 from cluster._library.simulation.commands import Cut, has_begun_before

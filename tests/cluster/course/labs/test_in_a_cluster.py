@@ -19,7 +19,7 @@ from cluster._entrances.ui import explain
 from cluster._entrances.ui.network import Side
 from cluster._experiments.hunt.drawing import possible_faults
 from cluster._experiments.scenario import files
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
 from cluster._library.lifecycle import boot
 from cluster._library.spec import options
 from cluster._library.spec.replacements import add_labs, with_labs

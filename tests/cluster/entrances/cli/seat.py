@@ -1,7 +1,6 @@
 """Commands of the command line, as they are typed, told to a simulated cluster."""
 
 import importlib
-from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import dataclass
 from types import SimpleNamespace, TracebackType
@@ -19,8 +18,8 @@ from cluster._world.sim.host import EPOCH
 MODULES = ("objects", "get", "workloads", "top", "placement")
 
 
-class _Session:
-    """Gives a command what it needs of `cluster._library.connection.session.Session`: a client, spec and clock."""
+class _RunningCluster:
+    """Gives a command what it needs of a `RunningCluster`: a client, spec and clock."""
 
     spec = ClusterSpec()
     world = SimpleNamespace(following=nullcontext, wall_time=lambda: EPOCH, has_lost_supervisor=lambda: False)
@@ -28,7 +27,7 @@ class _Session:
     def __init__(self, client: Client) -> None:
         self._client = client
 
-    async def __aenter__(self) -> _Session:
+    async def __aenter__(self) -> _RunningCluster:
         return self
 
     async def __aexit__(
@@ -57,9 +56,9 @@ class Seat:
 
     def __init__(self, client: Client, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
         self._capsys = capsys
-        session: Callable[[str], _Session] = lambda name: _Session(client)  # noqa: E731
+        stand_in = SimpleNamespace(named=lambda name: _RunningCluster(client))
         for module in MODULES:
-            monkeypatch.setattr(f"cluster._entrances.cli.kubectl.{module}.Session", session)
+            monkeypatch.setattr(f"cluster._entrances.cli.kubectl.{module}.RunningCluster", stand_in)
 
     async def run(self, name: str, *words: str) -> Said:
         """What a person would see, and the exit status."""

@@ -20,7 +20,7 @@ from cluster._kubernetes.apiserver.registry.service_allocator import allocation_
 from cluster._kubernetes.pki.certificate_store import CertificateStore
 from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX, read_encryption_config
 from cluster._kubernetes.topology import PORTS, members, workers
-from cluster._library.connection.session import folder, load_spec, save_spec
+from cluster._library.connection.cluster_folder import folder, load_spec, save_spec
 from cluster._library.doctor.examine import examine
 from cluster._library.lifecycle.certificates import make_identities
 from cluster._library.lifecycle.startup import check_before_start

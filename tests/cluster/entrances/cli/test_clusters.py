@@ -12,7 +12,7 @@ from cluster._base.config import ClusterSpec
 from cluster._base.program import cluster_command, split_folder
 from cluster._base.state_search import ROOT_VARIABLE, find_cluster, find_images
 from cluster._entrances.cli.main import main
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
 from cluster._library.lifecycle import whereabouts
 from cluster._library.lifecycle.subfolders import prepare_for_new
 from cluster._world.proc.layout import Layout

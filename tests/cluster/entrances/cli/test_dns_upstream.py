@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
 from cluster._library.lifecycle import addons, boot
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from cluster._base.config import ClusterSpec
 from cluster._entrances.cli.main import main
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
 from cluster._library.doctor.runtime import check_runtime
 from cluster._library.spec.runtime_choice import LOST, default_runtime
 from cluster._world.proc.network import seccomp

@@ -13,7 +13,8 @@ from cluster._entrances.cli.main import main
 from cluster._experiments.execution.injector import read
 from cluster._experiments.scenario.model import ClusterShape
 from cluster._experiments.scenario.notes import notes
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
+from cluster._library.connection.running_cluster import RunningCluster
 from cluster._world.container_rules import ContainerClock, KillContainer, VolumeFault
 from cluster._world.faults import Delay, Loss, Partition, Rule, to_data
 from cluster._world.interface import HostStatus
@@ -86,17 +87,15 @@ class _Store:
 def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
     world = RecordingWorld()
 
-    class Session:
-        is_simulated = False
-
-        def __init__(self, name: str, *, observer: bool) -> None:
-            self.world, self.spec, self.folder = world, world.spec, tmp_path
+    class Recorded(RunningCluster):
+        @classmethod
+        def named(cls, name: str, *, observer: bool) -> Recorded:
             save_spec(tmp_path, world.spec)
+            return cls(tmp_path, observer=observer)
 
-        async def __aenter__(self) -> Session:
+        async def __aenter__(self) -> Recorded:
+            self._world = world
             return self
-
-        async def __aexit__(self, *error: object) -> None: ...
 
         async def store(self) -> _Store:
             return _Store()
@@ -113,9 +112,9 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
             return SimpleNamespace(list=listed)
 
     world.layout = Layout.of(tmp_path)
-    monkeypatch.setattr("cluster._library.connection.running_cluster.Session", Session)
+    monkeypatch.setattr("cluster._library.connection.running_cluster.RunningCluster", Recorded)
     monkeypatch.setattr(
-        "cluster._library.connection.context.LiveContext.store", lambda context: context.session.store()
+        "cluster._library.connection.context.LiveContext.store", lambda context: context.running.store()
     )
     return world
 

@@ -14,7 +14,7 @@ from cluster._experiments.scenario import reader
 from cluster._kubernetes.addons import ingress
 from cluster._kubernetes.api.meta import key_of
 from cluster._library.connection import exposed_ports as exposing
-from cluster._library.connection.session import folder, load_spec
+from cluster._library.connection.cluster_folder import folder, load_spec
 from cluster._library.doctor import runtime
 from cluster._library.federation import processes, request
 from cluster._library.lifecycle import boot

@@ -9,7 +9,7 @@ from cluster._base.config import PROFILES, ClusterSpec, Timing, parse
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.sections import STORE_OPTIONS
 from cluster._kubernetes.topology import store_config
-from cluster._library.connection.session import load_spec, save_spec
+from cluster._library.connection.cluster_folder import load_spec, save_spec
 from cluster._library.spec.options import defaults, from_words, make_spec, simulated_spec, with_saved_flags
 from cluster._library.spec.store_options import check_options, describe_repairs, options_of
 from store.config import Config

@@ -19,7 +19,7 @@ from cluster._experiments.scenario.components import with_components
 from cluster._experiments.scenario.model import Scenario
 from cluster._kubernetes import topology
 from cluster._kubernetes.upstream import programs
-from cluster._library.connection.session import SPEC, SPEC_COPY, load_spec, save_spec
+from cluster._library.connection.cluster_folder import SPEC, SPEC_COPY, load_spec, save_spec
 from cluster._library.federation import processes, request
 from cluster._library.lifecycle import boot
 from cluster._library.spec import options

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from cluster._kubernetes.client.client import Client
-from cluster._library.connection.session import API_TIMEOUT
+from cluster._library.connection.running_cluster import API_TIMEOUT
 from cluster._world.host import Host
 from cluster._world.rpc import Request, Rpc
 from tests.cluster.entrances.cli.seat import Seat

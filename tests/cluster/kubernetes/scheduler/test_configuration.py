@@ -20,7 +20,7 @@ from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.explain import Listed, explain, snapshot_of
 from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.topology import placements
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
 from cluster._library.lifecycle import boot
 from cluster._library.spec import options
 from tests.cluster.kubernetes.scheduler import generated

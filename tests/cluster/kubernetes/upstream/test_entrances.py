@@ -13,7 +13,7 @@ from cluster._experiments.history.run import LinkCount
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.components import with_components
 from cluster._experiments.scenario.semantics import possible_worlds
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
 from cluster._library.spec import options
 from cluster._world.faults import Delay, DiskFault, Duplicate, KillAfter, Loss, Partition
 

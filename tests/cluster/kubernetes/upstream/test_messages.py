@@ -16,7 +16,7 @@ from cluster._experiments.execution.injector import read
 from cluster._experiments.execution.membership import needs_raft
 from cluster._experiments.execution.nemesis import action, process
 from cluster._experiments.scenario.model import ClusterShape
-from cluster._library.connection.session import save_spec
+from cluster._library.connection.cluster_folder import save_spec
 from cluster._library.doctor.examine import examine
 from cluster._library.doctor.running import _more_space, stopped_hosts
 from cluster._library.spec import options

@@ -7,7 +7,7 @@ import pytest
 
 from cluster._base.config import ClusterSpec
 from cluster._kubernetes.topology import placements
-from cluster._library.connection.session import SPEC
+from cluster._library.connection.cluster_folder import SPEC
 from cluster._library.simulation import input_log
 from cluster._library.simulation.commands import Cut, cut_before
 from cluster._library.simulation.files import INPUTS, Settings

@@ -22,7 +22,7 @@ def test_a_cordon_outlasts_a_program_that_has_not_tied_it(tmp_path, monkeypatch,
     supervisor.layout.stored_faults = tmp_path / "faults.json"
     session, healed = AsyncMock(), AsyncMock()
     session.__aenter__.return_value = session
-    monkeypatch.setattr(healer.Session, "at", lambda *_, **__: session)
+    monkeypatch.setattr(healer.RunningCluster, "at", lambda *_, **__: session)
     monkeypatch.setattr(healer, "heal_row", healed)
 
     async def play():
