@@ -43,29 +43,11 @@ def read_text(file: Path) -> str:
 
 
 def read_stream(stream: IO[bytes], place: str) -> str:
-    text = _decoded(stream.read(MAX_BYTES + 1), place)
-    note_document(text)
-    return text
-
-
-def _decoded(data: bytes, place: str) -> str:
-    """Letters of a legacy code page may stand in comments, where they change nothing."""
+    data = stream.read(MAX_BYTES + 1)
     if len(data) > MAX_BYTES:
         raise UsageError(f"larger than {MAX_BYTES >> 20} MiB", place=place, remedy="split the file")
-    try:
-        return encoding.decode(data, place)
-    except UsageError as refusal:
-        text = encoding.decode(data, place, "replace")
-        try:
-            parse(text, place)
-            tokens = yaml.scan(text, _LIBYAML)
-            lost = next((t for t in tokens if isinstance(t, yaml.ScalarToken) and "\ufffd" in t.value), None)
-        except UsageError, yaml.YAMLError:
-            raise refusal from None
-    if lost is not None:
-        assert lost.start_mark is not None
-        line = text.count("\n", 0, text.find("\ufffd", lost.start_mark.index)) + 1
-        raise encoding.not_unicode("a character is not UTF-8", f"{place}:{line}")
+    text = encoding.decode(data, place)
+    note_document(text)
     return text
 
 

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._base.documents import encoding
 from cluster._base.errors import UsageError
 
 MAX_TEXT = 100_000
@@ -15,10 +16,7 @@ def read_text(file: Path) -> str:
         raise UsageError("no such file", place=str(file), remedy="write one, or name another with -f")
     if file.stat().st_size > MAX_TEXT:
         raise UsageError("too long", place=str(file), remedy=f"{MAX_TEXT} bytes at most")
-    try:
-        return file.read_text("utf-8-sig")
-    except UnicodeDecodeError:
-        raise UsageError("not text", place=str(file), remedy="save it as UTF-8") from None
+    return encoding.decode(file.read_bytes(), str(file))
 
 
 def instructions_of(text: str) -> Iterator[tuple[int, str, str]]:

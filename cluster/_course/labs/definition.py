@@ -3,12 +3,9 @@
 import io
 import json
 import re
-import tokenize
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from importlib.util import decode_source
 from pathlib import Path
 from random import Random
 from string import Template
@@ -231,16 +228,8 @@ def require_small(sizes: Sequence[int], place: str) -> None:
 
 def source_text(data: bytes, place: str) -> str:
     """Decodes a file as Python would if it is Python, and else as YAML files are decoded. Raises UsageError."""
-    if place.endswith(".py") and b"\0" not in data:
-        with suppress(SyntaxError, UnicodeError, LookupError):
-            return decode_source(data).encode().decode()
-        # Python imports a file with bytes that are not UTF-8 as long as they stand in comments.
-        text = encoding.decode(data, place, "replace")
-        with suppress(SyntaxError, tokenize.TokenError):
-            tokens = tokenize.generate_tokens(io.StringIO(text).readline)
-            if not any("\ufffd" in token.string for token in tokens if token.type != tokenize.COMMENT):
-                return text
-        return encoding.decode(data, place)
+    if place.endswith(".py"):
+        return encoding.decode_python(data, place)
     return reader.read_stream(io.BytesIO(data), place)
 
 

@@ -8,7 +8,6 @@ __lazy_modules__ = [
     "cluster._entrances.cli.lab_judges",
 ]
 
-import re
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
@@ -224,15 +223,7 @@ def _roster_text(file: Path) -> str:
         raise UsageError(f"larger than {_ROSTER_BYTES >> 20} MiB", place=str(file), remedy="keep the names alone")
     if data.startswith(_WORKBOOKS):
         raise UsageError("is a workbook", place=str(file), remedy="open it in your spreadsheet, and save it as CSV")
-    text = encoding.decode(data, str(file), "surrogateescape")
-    # Excel's plain "CSV" has the code page of Windows. The guess is announced, and its names are in the results.
-    try:
-        guessed = re.sub("[\udc80-\udcff]", lambda byte: bytes([ord(byte[0]) & 0xFF]).decode("cp1252"), text)
-    except UnicodeDecodeError:
-        raise encoding.not_unicode("it is neither UTF-8 nor Windows-1252", str(file)) from None
-    if guessed != text:
-        click.echo(f"{file} is not UTF-8, so it is read as Windows-1252. Check the names in the results.", err=True)
-    return guessed
+    return encoding.decode(data, str(file))
 
 
 def _hand_ins(paths: Sequence[Path], *, alone: bool, roster: Roster | None) -> list[HandIn]:

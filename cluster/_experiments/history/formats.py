@@ -43,6 +43,7 @@ def detect(data: bytes, place: str) -> str:
     if _ROWS_OF_A_RUN.match(data):
         remedy = "name that folder, and add --to-format FORMAT --out FILE for a history that stands alone"
         raise UsageError("this is one part of a run's folder", place=place, remedy=remedy)
+    encoding.refuse_archive(data, place)
     head = encoding.decode(data[:_HEAD], place, "replace").lstrip()
     first = head.partition("\n")[0]
     if re.match(r'\[?\s*\{\s*["\u201c]', head):

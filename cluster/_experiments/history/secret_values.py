@@ -443,7 +443,7 @@ def _parsed(text: str) -> list[tuple[yaml.Node, Any]]:
     from cluster._base.documents import reader
 
     try:
-        return [(node, reader.value_of(node, "")) for node in reader.parse(text.removeprefix("\ufeff"), "").documents]
+        return [(node, reader.value_of(node, "")) for node in reader.parse(text, "").documents]
     except UsageError:
         return []
 

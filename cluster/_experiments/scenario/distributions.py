@@ -6,13 +6,16 @@ A list of mappings, each with its `share`, is a mixture.
 """
 
 import math
+import re
 from collections.abc import Mapping
 from dataclasses import replace
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
 from cluster._base import units
 from cluster._base.distributions import Distribution, constant, uniform
+from cluster._base.documents import encoding
 from cluster._base.errors import UsageError
 from cluster._base.inputs import Inputs
 from cluster._experiments.scenario import time_ranges
@@ -33,6 +36,7 @@ _PARAMETERS: Mapping[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
     "samples": (("samples",), ("unit",)),
 }
 """Maps each name to the parameters that it needs, and to those that it may have."""
+_WITH_EXPONENT = re.compile(r"\A\d+(\.\d*)?[eE][+-]?\d{1,3}(?!\d)", re.ASCII)
 _EXAMPLES = "such as 5ms, 1ms..3ms or {distribution: exponential, mean: 5ms}"
 
 
@@ -143,13 +147,27 @@ def _lines_of(file: Path, inputs: Inputs) -> list[tuple[str, str]]:
         raise UsageError(f"there is no file {str(file)!r}", remedy="name one with a time on each line, or write a list")
     if len(data) > _MOST_BYTES:
         raise UsageError("this file is too large", place=str(file), remedy=f"keep at most {MOST_SAMPLES:,} samples")
-    encoding = "utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"
-    lines = (line.partition("#")[0].strip() for line in data.decode(encoding, "replace").splitlines())
-    return [(f"{file}:{number}", line) for number, line in enumerate(lines, 1) if line]
+    placed = []
+    for number, line in enumerate(encoding.decode(data, str(file)).split("\n"), 1):
+        place = f"{file}:{number}"
+        if _is_failed_formula(line.strip()):
+            remedy = "correct or remove the line; if it is a comment, put a space after the #"
+            raise UsageError(f"{line.strip()!r:.60} is a spreadsheet's error, not a time", place=place, remedy=remedy)
+        if text := line.partition("#")[0].strip():
+            placed.append((place, text))
+    return placed
+
+
+def _is_failed_formula(line: str) -> bool:
+    """Each language has its own words for #DIV/0! and #N/A, but they are all one word in capitals."""
+    return line.startswith("#") and line.isupper() and " " not in line
 
 
 def _sample(text: str, unit: str, place: str) -> float:
     """Tools such as ping print milliseconds, so a bare number is not taken for seconds here."""
+    if remedy := encoding.lookalike(text):
+        raise UsageError(f"{text!r:.60} is not a duration", place=place, remedy=remedy)
+    text = _WITH_EXPONENT.sub(lambda number: f"{Decimal(number[0]):f}", text)
     is_bare = units.is_bare_number(text)
     if is_bare and not unit and float(text):
         raise UsageError(f"the sample {text:.60} has no unit", place=place, remedy="add `unit: ms` beside `samples`")

@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from cluster._base.config import labs_in
+from cluster._base.documents import encoding
 from cluster._base.inputs import Files
 from cluster._experiments.scenario import own_programs
 from cluster._experiments.scenario.added import added_hosts_of
@@ -130,7 +131,7 @@ def _python_imports(file: Path, data: bytes, root: Path) -> Iterator[tuple[Path,
 
 def _read_chart(path: Path) -> Files:
     """Returns an archive, a file of values, or the files of a chart's folder."""
-    patterns = (_content(path / ".helmignore") or b"").decode(errors="replace").splitlines()
+    patterns = encoding.decode(_content(path / ".helmignore") or b"", str(path), "replace").splitlines()
     # Helm applies its rules to the copy too. This only spares reading large folders that it would leave out.
     ignored = [] if any(each.startswith("!") for each in patterns) else [each.strip().rstrip("/") for each in patterns]
     files = [path]

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from cluster._base.addresses import name_servers
 from cluster._base.config import ClusterSpec
+from cluster._base.documents import encoding
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.addons import kube_dns
 from cluster._kubernetes.addons.install import install
@@ -16,7 +17,7 @@ from cluster._library.notices import notice
 def upstream_servers(option: str) -> str:
     """IP[:PORT],... of --dns-upstream, which may be the full path of a resolv.conf."""
     if option.startswith("/"):
-        text = Path(option).read_text(errors="replace") if Path(option).is_file() else ""
+        text = encoding.decode(Path(option).read_bytes(), option, "replace") if Path(option).is_file() else ""
         found = re.findall(r"^nameserver\s+([\d.]+)(?!\S)", text, re.MULTILINE)
         if not found:
             raise UsageError(f"{option} names no IPv4 server", place="--dns-upstream", remedy="IP[:PORT], or ''")

@@ -31,4 +31,4 @@ def dump(documents: Sequence[Any], **layout: Any) -> str:
 
 def documents_in(text: str, file: str = "") -> list[Any]:
     """Raises UsageError if the text is not YAML."""
-    return [reader.value_of(node, file) for node in reader.parse_manifest(text.removeprefix("\ufeff"), file).documents]
+    return [reader.value_of(node, file) for node in reader.parse_manifest(text, file).documents]

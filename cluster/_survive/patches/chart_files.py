@@ -126,7 +126,7 @@ class ChartFiles:
                 (chart / inner).write_bytes(files.text(self.chart / inner).encode())
             for number, file in enumerate((*self._given_files, *self._further)):
                 values.append(Path(place, f"{number}.yaml"))
-                values[-1].write_bytes(files.text(file).encode() if files.touches([file]) else file.read_bytes())
+                values[-1].write_bytes(files.content(file))
             return self._read(chart, replace(self.helm, values=list(map(str, values))), files, further)
 
     def _read(self, chart: Path, helm: Helm, files: Files, further: Object) -> Reading:

@@ -1,5 +1,6 @@
 """The texts of the user's files as a diff would leave them. Nothing here writes to those files."""
 
+import codecs
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator
@@ -39,6 +40,10 @@ class Files:
         real = real_path(file)
         return self.changed[real] if real in self.changed else _original(real)
 
+    def content(self, file: Path) -> bytes:
+        """Returns the bytes that the file has once the diff is applied."""
+        return (_mark_of(file) + self.text(file)).encode() if self.touches([file]) else file.read_bytes()
+
     def write(self, file: Path, text: str) -> None:
         self.changed[real_path(file)] = text
 
@@ -73,7 +78,7 @@ class Files:
         for file in {*files, *self.changed}:
             copy = mirrored(mirror, file)
             copy.parent.mkdir(parents=True, exist_ok=True)
-            copy.write_bytes(self.text(file).encode() if self.touches([file]) else file.read_bytes())
+            copy.write_bytes(self.content(file))
 
     def diff(self, output: OutputFilter, application: Application) -> tuple[str, Path]:
         """Returns a unified diff, and the folder in which to apply it: the current one, if all files are below it.
@@ -97,7 +102,8 @@ class Files:
         # A new line has one of the user's values if it copies it, as a new probe does with the command of another.
         own = values | {literal.value for literal in literals}
         copied = {number for literal in literals_in(after) if literal.value in own for number in literal.lines}
-        found = hunks.hunks_of(before, after, secret, copied)
+        mark = _mark_of(file)
+        found = hunks.hunks_of(mark + before, mark + after, secret, copied)
         if found:
             yield f"--- {old if file.exists() else '/dev/null'}\n+++ {new}\n"
         output.learn_lines(line.sign + line.text for hunk in found for line in hunk if line.is_secret)
@@ -117,12 +123,18 @@ def mirrored(mirror: Path, path: Path) -> Path:
 
 
 def _original(file: Path) -> str:
+    """Git applies a diff to bytes, so the line ends stay as they are, and only UTF-8 will do."""
     try:
-        return file.read_bytes().decode()
+        return file.read_bytes().decode("utf-8-sig")
     except FileNotFoundError:
         return ""
     except OSError, UnicodeError:
         raise Unfit(f"{file.name} cannot be read as UTF-8") from None
+
+
+def _mark_of(file: Path) -> str:
+    """Returns the byte-order mark that a diff must keep, and that the draft's texts are without."""
+    return "\ufeff" if file.is_file() and file.read_bytes().startswith(codecs.BOM_UTF8) else ""
 
 
 def _quoted(name: str) -> str:

@@ -33,9 +33,7 @@ class PlainFile:
             raise Unfit("its manifest is in no file")
         text = files.text(self._file)
         filled = templates.filled(text, self._namespace)
-        is_template = (
-            filled != text and read_named(text.removeprefix("\ufeff"), str(self._file), self._namespace).is_filled
-        )
+        is_template = filled != text and read_named(text, str(self._file), self._namespace).is_filled
         if is_template:
             files.write(self._file, filled)
         if patches:
@@ -77,7 +75,7 @@ class PlainFile:
 
     def read(self, files: Files) -> list[Manifest]:
         """Returns the objects that it has in the draft. Raises UsageError."""
-        texts = ((files.text(file).removeprefix("\ufeff"), str(file)) for file in (self._file, *self._beside))
+        texts = ((files.text(file), str(file)) for file in (self._file, *self._beside))
         return [manifest for text in texts for manifest in read_named(*text, self._namespace).manifests]
 
     def _patched(self, document: Any, patches: Mapping[Ref, Sequence[Object]]) -> Any:

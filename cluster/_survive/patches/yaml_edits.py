@@ -40,7 +40,6 @@ def rewritten(text: str, change: Callable[[Any], Any]) -> str:
     """Returns the text in which each document has the value that `change` returns for it.
 
     Raises UsageError or YAMLError for a text that does not parse, and ValueError if a document cannot be changed."""
-    mark, text = ("\ufeff", text[1:]) if text.startswith("\ufeff") else ("", text)
     old = documents_in(text)
     source = _Source(text)
     if not old:  # a file of values may be empty, or have only comments
@@ -51,7 +50,7 @@ def rewritten(text: str, change: Callable[[Any], Any]) -> str:
         result = source.changed(old, new)
     with suppress(UsageError):
         if documents_in(result) == new:
-            return mark + result
+            return result
     raise Shared if source.has_changed_anchor else ValueError("the text has not got the new values")
 
 
@@ -69,7 +68,7 @@ def block_like(text: str, value: Any) -> list[str]:
 
 
 def is_json(text: str) -> bool:
-    return re.match(r'\ufeff?\s*\{\s*"', text) is not None
+    return re.match(r'\s*\{\s*"', text) is not None
 
 
 class _Source:

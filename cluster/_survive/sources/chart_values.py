@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from typing import Any
 
-from cluster._base.documents import reader
+from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
 from cluster._base.listing import is_macos_metadata
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
@@ -70,7 +70,7 @@ def _keys_of(folders: Key, descriptions: Mapping[Key, Object]) -> list[Key]:
 
 def _loaded(text: str) -> Object:
     try:
-        return dict_or_empty(reader.load(text.removeprefix("\ufeff"), ""))
+        return dict_or_empty(reader.load(text, ""))
     except UsageError:
         return {}
 
@@ -105,7 +105,7 @@ def _opened(path: PurePosixPath, data: bytes) -> Iterator[tuple[PurePosixPath, s
     if path.suffix == ".tgz":
         yield from ((path.parent / inner, text) for inner, text in _unpacked(data))
     else:
-        yield path, data.decode(errors="replace")
+        yield path, encoding.decode(data, str(path), "replace")
 
 
 def _unpacked(data: bytes) -> Iterator[tuple[PurePosixPath, str]]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
 
+from cluster._base.documents import encoding
 from cluster._base.listing import entries
 from cluster._library.objects.manifests import SUFFIXES
 from cluster._survive.sources import packages
@@ -137,8 +138,8 @@ def _is_unrendered(file: Path) -> bool:
 def beginning_of(file: Path) -> str:
     """Returns enough of a file for a glance, or "" if it cannot be read."""
     if os.path.isfile(file):
-        with suppress(OSError), file.open(encoding="utf-8", errors="replace") as stream:
-            return stream.read(1 << 18)
+        with suppress(OSError), file.open("rb") as stream:
+            return encoding.decode(stream.read(1 << 18), str(file), "replace")
     return ""
 
 

@@ -63,10 +63,7 @@ def text_of_found(file: Path) -> str:
             data = stream.read(reader.MAX_BYTES)
     except OSError as error:
         raise Unusable(Reason.UNREADABLE, f"cannot be read: {error.strerror}", place=str(file)) from None
-    try:
-        text = encoding.decode(data, str(file), "replace")
-    except UsageError:
-        text = data.decode(errors="replace")
+    text = encoding.decode(data, str(file), "replace")
     fields = _top_fields(text)
     _refuse_by_fields(fields, str(file))
     if not _API_VERSION.search(text) and not _is_clearly_manifest(fields):

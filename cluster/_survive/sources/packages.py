@@ -7,7 +7,7 @@ import zlib
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
 
-from cluster._base.documents import reader
+from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 
@@ -44,5 +44,6 @@ def _description(file: Path) -> Object:
                 break
             is_description = member.isfile() and PurePosixPath(member.name).parts[1:] == ("Chart.yaml",)
             if is_description and (stream := archive.extractfile(member)):
-                return dict_or_empty(reader.load(stream.read().decode("utf-8-sig", "replace"), str(file)))
+                text = encoding.decode(stream.read(), str(file), "replace")
+                return dict_or_empty(reader.load(text, str(file)))
     return {}

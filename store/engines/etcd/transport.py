@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.config import Etcd
+from cluster._base.documents import encoding
 from cluster._base.errors import UsageError
 from cluster._world.host import Links
 from store.engines.etcd import messages
@@ -47,7 +48,7 @@ def password_of(config: Etcd) -> str:
     if not config.user:
         return ""
     try:
-        lines = Path(config.password_file).read_text().splitlines()
+        lines = encoding.decode(Path(config.password_file).read_bytes(), config.password_file).splitlines()
     except OSError as error:
         raise UsageError(str(error), place="--etcd-password-file", remedy="a file with the password in it") from None
     if not lines or not lines[0]:

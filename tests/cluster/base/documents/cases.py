@@ -26,11 +26,20 @@ def manifest(words):
     return head + "".join(f"\n  - {word}" for word in words)
 
 
+def each_line_marked(text, code):
+    return "".join(f"\ufeff{line}" for line in text.splitlines(keepends=True)).encode(code)
+
+
 SAVED = {
-    "mark": lambda text: text.encode("utf-8-sig"),
-    "windows": lambda text: text.replace("\n", "\r\n").encode() + b"\x1a",
-    "mac": lambda text: text.replace("\n", "\r").encode(),
+    "clean": lambda text: text.encode(),
+    "notepad": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
+    "old mac": lambda text: text.replace("\n", "\r").encode(),
     "powershell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "utf-16 without a mark": lambda text: text.encode("utf-16-be"),
+    "utf-16 big-endian": lambda text: f"\ufeff{text}".encode("utf-16-be"),
+    "utf-16 without a mark": lambda text: text.encode("utf-16-le"),
     "utf-32": lambda text: text.encode("utf-32"),
+    "utf-32 without a mark": lambda text: text.encode("utf-32-be"),
+    "joined": lambda text: each_line_marked(text, "utf-8"),
+    "joined utf-16": lambda text: each_line_marked(text, "utf-16-le"),
+    "final ctrl-z": lambda text: text.replace("\n", "\r\n").encode() + b"\x1a",
 }

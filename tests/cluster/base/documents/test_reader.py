@@ -7,15 +7,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._base.documents import encoding, reader
+from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._entrances.cli import output
 from cluster._entrances.cli.main import main
 from cluster._experiments.scenario import files
 from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
 from cluster._library.objects import manifests
-from cluster._library.spec import audit_policy
-from tests.cluster.base.documents.cases import SAVED, VALUES, manifest
+from tests.cluster.base.documents.cases import VALUES, manifest
 from tests.examples import examples
 
 MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  text: |\n    Grüße\n    again\n"
@@ -38,24 +37,6 @@ def test_values_are_those_of_kubectl(word, value):
     text = manifest([word])
     for obj in (*manifests.parse_text(text, "f"), decode_body(f"{text}\n".encode(), "application/yaml")):
         assert json.dumps(obj["spec"]["values"], sort_keys=True) == json.dumps([value], sort_keys=True)
-
-
-@pytest.mark.parametrize("way", SAVED)
-def test_every_way_to_save_a_file(way, saved, monkeypatch):
-    monkeypatch.setattr(encoding, "BLOCK", 7)
-    (obj,) = manifests.load([saved(SAVED[way](MAP), "map.yaml")])
-    assert obj["data"] == {"text": "Grüße\nagain\n"}
-    assert decode_body(SAVED[way](MAP), "application/yaml") == obj
-    scenario = files.load(saved(SAVED[way](SCENARIO % "map.yaml")))
-    assert (scenario.title, scenario.shape.objects) == ("Grüße", (obj,))
-    policy = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "None", "users": ["jörg🎉"]}]}
-    assert audit_policy.read(saved(SAVED[way](json.dumps(policy, indent="\t")))) == policy
-
-
-def test_a_code_page_is_read_in_comments_only(saved):
-    assert manifests.load([saved(f"# für\n{MAP}".replace("Grüße", "x").encode("cp1252"))])
-    with pytest.raises(UsageError, match=r"f.yaml:7: .*legacy code page.*save it as UTF-8"):
-        manifests.load([saved(f"# für\n{MAP}".encode("cp1252"))])
 
 
 @pytest.mark.slow

@@ -93,8 +93,6 @@ def test_the_solution_is_found(files):
         ("# coding: cp1252\nx = 'é€'\n".encode("cp1252"), "'é€'"),
         ("#!/bin/python\n# -*- coding: shift_jis -*-\r\nx = '表'\r\n".encode("shift_jis"), "'表'\n"),
         ("x = 'é'\r\n".encode("utf-8-sig"), "x = 'é'\n"),
-        ("x = 'é'".encode("utf-16"), "x = 'é'"),
-        ("x = 1\n\n\n# größer\n".encode("latin-1"), "x = 1"),
     ],
 )
 def test_a_file_is_decoded_as_python_would(data, text):
@@ -103,7 +101,16 @@ def test_a_file_is_decoded_as_python_would(data, text):
 
 
 @pytest.mark.usefixtures("here")
-@pytest.mark.parametrize("data", [b"x = '\xe9'", b"# coding: zlib\n'\xff'", b"# coding: nonsense\n'\xff'"])
+@pytest.mark.parametrize(
+    "data",
+    [
+        b"x = '\xe9'",
+        b"# coding: zlib\n'\xff'",
+        b"# coding: nonsense\n'\xff'",
+        "x = 'é'".encode("utf-16"),
+        "x = 1\n\n\n# größer\n".encode("latin-1"),
+    ],
+)
 def test_a_file_that_python_refuses_is_named(data):
     write({"in/cache.py": data})
     assert "save it as UTF-8" in read_submission(Path("in")).unreadable["cache.py"]
@@ -263,12 +270,11 @@ def test_a_roster_knows_a_student_by_each_name(text):
 
 
 @pytest.mark.usefixtures("short")
-@pytest.mark.parametrize("code", ["cp1252", "utf-8", "utf-8-sig", "utf-16"])
-def test_a_roster_may_have_the_code_page_of_windows(lab, code):
+@pytest.mark.parametrize("code", ["utf-8", "utf-8-sig", "utf-16"])
+def test_the_names_of_a_roster_reach_the_results(lab, code):
     write({"Zoë Šimek/notes.txt": ""})
     Path("class.csv").write_bytes("name;id\r\nZoë Šimek;7\r\n".encode(code))
-    text = lab("grade 'Zoë Šimek' --lab short --key key --roster class.csv --csv all.csv", 2)
-    assert ("read as Windows-1252" in text) == (code == "cp1252")
+    lab("grade 'Zoë Šimek' --lab short --key key --roster class.csv --csv all.csv", 2)
     assert Path("all.csv").read_text().endswith(",Zoë Šimek,7\n")
     Path("class.csv").write_bytes(b"name\n\x81\n")
     assert "save it as UTF-8" in lab("grade 'Zoë Šimek' --lab short --key key --roster class.csv", 2)
