@@ -63,7 +63,7 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     with halt_on_disk_error(host, "refused-to-start"):
         storage, recovered = await Storage.open(host.disk, config.wal_segment_bytes)
         # Only the first boot may take the given logs: a member that has lost its disk must not pass for the old one.
-        if config.logs and host.boot == 1 and host.name in config.members and recovered._is_blank:
+        if config.logs and host.boot == 1 and host.name in config.members and recovered.is_blank:
             recovered.hard, recovered.entries = first_state(config.logs, config.term, config.members, host.name)
             storage.append(recovered.hard, recovered.entries)
             await storage.sync()
@@ -158,7 +158,7 @@ class Member:
         """The term in which it leads, or 0."""
         self._role = Role.FOLLOWER
         self._last_appended = recovered.entries[-1].index if recovered.entries else 0
-        self.term_guard = TermGuard(host.name, self.node, recovered.hard.term, is_blank=recovered._is_blank)
+        self.term_guard = TermGuard(host.name, self.node, recovered.hard.term, is_blank=recovered.is_blank)
         self.role_changed_at = 0.0
         self.has_had_leader = False
         """Whether this boot has known a leader. Until then a member of etcd accepts no client."""
@@ -441,7 +441,7 @@ class Member:
             if ready.entries[0].index <= self._last_appended:
                 self.host.mark("entries-overwritten")
             if not self._last_appended:
-                self.term_guard._admit(self.node.term)
+                self.term_guard.admit(self.node.term)
             self._last_appended = ready.entries[-1].index
             if self.connections is not None and self._leads:
                 self.connections.count_entries([len(entry.data) for entry in ready.entries], self.role_changed_at)
@@ -620,7 +620,7 @@ class Member:
         self.host.note("installed", {"index": meta.index, "term": meta.term})
         self.host.mark("snapshot-installed")
         self._last_appended = meta.index
-        self.term_guard._admit(self.node.term)
+        self.term_guard.admit(self.node.term)
         self.applied = meta.index
         self._duties.installed(meta)
         if self._shown is not None:

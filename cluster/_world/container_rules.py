@@ -27,7 +27,7 @@ KEPT_DOWN = "KeptDown"
 def out_of_reach_effect(why: str) -> str:
     """Returns the effect of a count that says why a fault cannot be applied. No hit confirms such a fault.
 
-    It is no field of its own, because routes answer with counts of four fields, and earlier programs read those."""
+    The reason is a part of the effect, because counts are added up by their effect, and runs store that text."""
     return OUT_OF_REACH + why
 
 

@@ -35,10 +35,6 @@ class Period(NamedTuple):
     goes_on: bool
     stood_still: float = 0.0
 
-    def as_note(self) -> dict[str, float]:
-        """Returns the fields. An earlier release, which knows no standstill, can read the note of a starvation."""
-        return {name: value for name, value in self._asdict().items() if value or name != "stood_still"}
-
 
 class Starvation:
     """Turns samples into the present state, and into few notes."""

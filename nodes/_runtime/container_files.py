@@ -9,7 +9,7 @@ import os
 import shutil
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster._base.state_folder import make_subfolder
@@ -44,6 +44,14 @@ def _copy_folder(source: Path, target: Path) -> None:
             shutil.copy2(entry, target / entry.name)
 
 
+@dataclass(frozen=True, slots=True)
+class Prepared:
+    """A container's working directory, and each of its mounts with the source that it is linked to."""
+
+    work: Path
+    sources: list[tuple[Mount, Path]]
+
+
 class ContainerFiles:
     def __init__(self, root: str) -> None:
         self.root = Path(root)
@@ -58,23 +66,24 @@ class ContainerFiles:
     def log(self, key: ContainerKey) -> Path:
         return self.of(key) / "log"
 
-    def prepare(self, spec: ContainerSpec, *, linked: list[tuple[Mount, Path]] | None = None) -> Path:
-        """Makes the home and the mounts of a container that is about to start, and returns its working directory.
-        `linked` gets each mount with its source. Raises RuntimeFailure CreateContainerError."""
+    def prepare(self, spec: ContainerSpec) -> Prepared:
+        """Makes the home and the mounts of a container that is about to start.
+
+        Raises RuntimeFailure CreateContainerError."""
         home = self.home(spec.key)
+        sources = []
         try:
             make_subfolder(home)
             for mount, source in self.sources(spec):
                 self._link(spec.key, mount, source)
-                if linked is not None:
-                    linked.append((mount, source))
+                sources.append((mount, source))
             with suppress(FileExistsError):  # it may be a volume
                 (home / "tmp").mkdir()
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
             make_subfolder(work)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
-        return work
+        return Prepared(work, sources)
 
     def keep(self, key: ContainerKey, kept: Kept) -> None:
         """Raises RuntimeFailure CreateContainerError if the file cannot be written."""

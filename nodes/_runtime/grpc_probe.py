@@ -4,11 +4,8 @@ import asyncio
 
 from h2.exceptions import H2Error
 
-from cluster._world.proc.network.grpc_health import MAX_ANSWER, STATUSES, UNIMPLEMENTED, HealthChannel
+from cluster._world.proc.network.grpc_health import HealthChannel
 from nodes._runtime.interface import ProbeResult
-
-__all__ = ["MAX_ANSWER", "STATUSES", "UNIMPLEMENTED", "check_health"]
-"""Earlier releases defined all of these here."""
 
 
 async def check_health(

@@ -45,8 +45,7 @@ class ProcessRuntime(ForkedRuntime):
         if name := next((volume.name for volume in spec.volumes if volume.image), ""):
             raise _needs_containers(f'the image volume "{name}"')
         chosen, spec = self._program(spec, built)
-        sources: list[tuple[Mount, Path]] = []
-        work = self._files.prepare(spec, linked=sources)
+        prepared = self._files.prepare(spec)
         if built is not None:
             await asyncio.to_thread(unpack, built.files, home)
         argv, builtin, env = list(self._words(spec.key, chosen.argv)), chosen.builtin, self._environment(spec)
@@ -59,16 +58,16 @@ class ProcessRuntime(ForkedRuntime):
             self._machine,
             argv,
             builtin,
-            env={**env, "PWD": str(work)},
-            cwd=str(work),
+            env={**env, "PWD": str(prepared.work)},
+            cwd=str(prepared.work),
             log=str(self._files.log(spec.key)),
             rlimits=_rlimits(spec.limits),
             origin=Origin(spec.ip, self._machine, self._pod_in_world(spec), name_server) if spec.ip else None,
             memory=kept.memory(spec.limits),
             room=kept.room,
             mounts={mount.path: str(path_inside(home, mount.path)) for mount in spec.mounts},
-            volumes=self._files.on_disks(spec, sources),
-            confinement=None if landlock.unavailable() else self._confinement(spec, sources),
+            volumes=self._files.on_disks(spec, prepared.sources),
+            confinement=None if landlock.unavailable() else self._confinement(spec, prepared.sources),
         )
         return Plan(chosen, request, kept)
 

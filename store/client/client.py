@@ -15,7 +15,7 @@ from types import TracebackType
 from typing import Any, NamedTuple
 
 from cluster._base.errors import StatusError
-from cluster._world.host import Address
+from cluster._world.host import Address, Host
 from cluster._world.rpc import Rpc, Stream
 from store.client import requests
 from store.client.router import MemberStatus, Router
@@ -285,7 +285,7 @@ class StoreClient:
             raise ValueError(f"unknown filters {filters!r}")
         body = [key, end, revision, prev, progress, "noput" in filters, "nodelete" in filters]
         stream = self._rpc.stream(name, "store.watch", body)
-        return Watch(self, stream, member is None)
+        return Watch(self, self._rpc.host, stream, member is None)
 
     # ── single members ───────────────────────────────────────────────────────────────────────────────────────
 
@@ -311,9 +311,10 @@ class StoreClient:
 class Watch:
     """An async context manager and iterator of `WatchBatch`."""
 
-    def __init__(self, client: StoreClient, stream: Stream, roams: bool) -> None:
+    def __init__(self, client: StoreClient, host: Host, stream: Stream, roams: bool) -> None:
         self.member = stream.dst
         self._client = client
+        self._host = host
         self._stream = stream
         self._roams = roams
 
@@ -334,7 +335,7 @@ class Watch:
             return self._client.watch_batch(await self._stream.__anext__())
         except StatusError as error:
             compacted = error.reason == "Compacted"
-            self._client._rpc.host.mark("store-watch-compacted" if compacted else "store-watch-broken")
+            self._host.mark("store-watch-compacted" if compacted else "store-watch-broken")
             if self._roams and not compacted:
                 self._client.router.rotate_watch_member(self.member)
             raise

@@ -59,7 +59,7 @@ def _is_sole_candidate(state: State) -> bool:
     return state.role is Role.CANDIDATE and not state.peers()
 
 
-def _count_own_vote(state: State) -> None:
+def count_own_vote(state: State) -> None:
     """Lets the only voter lead as soon as its vote is durable, if it has waited for that."""
     if _is_sole_candidate(state) and state.durable.term == state.term:
         _count_votes(state)

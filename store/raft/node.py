@@ -460,7 +460,7 @@ class Node:
         if 0 < state.installing <= number:
             follower.finish_install(state)
         if state.role is Role.CANDIDATE:
-            election._count_own_vote(state)
+            election.count_own_vote(state)
         if state.role is LEADER:
             before = log.commit
             raft_leader.advance_commit(state)

@@ -29,7 +29,7 @@ class RecoveredState:
     partial: tuple[SnapshotMeta, int] | None = None
 
     @property
-    def _is_blank(self) -> bool:
+    def is_blank(self) -> bool:
         return self.snapshot is None and not self.entries
 
 

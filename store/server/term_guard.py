@@ -54,13 +54,13 @@ class TermGuard:
         self._messages: dict[tuple[str, int], Session] = {}
         """Those of this term, by (sender, its boot)."""
 
-    def _admit(self, term: int) -> None:
+    def admit(self, term: int) -> None:
         """Notes that the log has got entries, or a snapshot, from the leader of this term."""
         if self._is_blank:
             self._is_blank, self.forgotten_term = False, term - 1
 
     def start_term(self, term: int) -> None:
-        self._admit(term)
+        self.admit(term)
         self.forgotten_term = max(self.forgotten_term, self.term)
         self.term = term
         self._messages = {}

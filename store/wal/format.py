@@ -159,7 +159,7 @@ def scan(name: str, data: bytes, *, last: bool) -> Scan:
     """The records of a segment. Only the last segment (but for blank ones) may have a torn tail."""
     sequence = sequence_of(name)
     bounds = array("Q", [0])
-    at, end = 0, _written(data)
+    at, end = 0, written_size(data)
     while at < end:
         fault, size = _check_record(data, at, sequence)
         if fault:
@@ -171,7 +171,7 @@ def scan(name: str, data: bytes, *, last: bool) -> Scan:
     return Scan(records, at, max(0, end - at), _check_head(name, sequence, records))
 
 
-def _written(data: bytes) -> int:
+def written_size(data: bytes) -> int:
     """Returns the length without the zeros at the end. Unlike `rstrip`, it does not copy the whole segment."""
     for end in range(len(data), 0, -_WINDOW):
         start = max(0, end - _WINDOW)

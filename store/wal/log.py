@@ -41,7 +41,7 @@ class WriteAheadLog:
         data = b""
         while names:
             data = disk.read(names[-1])
-            if wal_format._written(data):
+            if wal_format.written_size(data):
                 break
             wal_format.sequence_of(names[-1])
             await disk.remove(names.pop())

@@ -83,7 +83,7 @@ class Capstan:
         config = Config(store, store[0], timing=TIMING, service_cidr=SERVICE_RANGE, access=access, disable_admission=())
         server = Apiserver(await self._world.join("apiserver-0", "master-0"), config, _call_webhook)
         self._running = asyncio.ensure_future(server.run())
-        await server.wait_until_roles_ready()
+        await server.pipeline.roles_ready.wait()
         self._handlers = Handlers(server, "127.0.0.1:6443")
 
     async def _handle(self, request):

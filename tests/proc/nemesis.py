@@ -23,7 +23,6 @@ from typing import Any, NamedTuple
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.linearizability import check as linearizability
-from cluster._experiments.checkers.raft import find_duplicate_leaders
 from cluster._experiments.history.record import NEVER, Kind, Operation
 from cluster._world.faults import Delay, Loss, Partition, Rule
 from cluster._world.interface import Spec
@@ -32,6 +31,7 @@ from cluster._world.proc.layout import Layout
 from cluster._world.proc.world import ProcWorld
 from cluster._world.rpc import Rpc
 from store.client.client import Compare, Put, StoreClient
+from tests.cluster.experiments.checkers.invariants import find_duplicate_leaders
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import tree
 

@@ -113,7 +113,6 @@ def test_passwords_and_tokens_outside_of_secrets_are_masked_also_in_a_folder_tha
     journal = json.dumps(json.loads(Path("out/chaostoolkit.json").read_text()))
     assert ("postgres://" in journal, '"value": "***"' in journal) == (False, True)
     data = json.loads(Path("out/run.json").read_text())
-    del data["masksCredentials"]
     Path("out/run.json").write_text(json.dumps(data | {"maskedScenario": CREDENTIALS}))
     Path("pages").mkdir()
     command("report", "out", "--out", "pages/report.html", status=0)

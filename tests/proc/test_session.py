@@ -14,7 +14,6 @@ from nodes._runtime.container_runtime import ContainerRuntime
 from nodes._runtime.interface import RuntimeFailure
 from nodes._runtime.process import ProcessRuntime
 from nodes._runtime.programs.shim import SOCKET
-from nodes._runtime.session import ProcessSession
 from tests.proc.harness import PATIENCE
 from tests.proc.test_containers import Bench, processes
 from tests.proc.test_containers import tree as tree
@@ -123,16 +122,6 @@ def test_an_unknown_command(inside):
         assert caught.value.reason == "CannotStart"
 
     inside(body)
-
-
-def test_an_older_program_still_opens_a_session_itself(tmp_path):
-    async def body():
-        with pytest.warns(DeprecationWarning, match="older programs"):
-            session = await ProcessSession.open(("sh", "-c", "echo a; exit 3"), {}, tmp_path, stdin=False, tty=False)
-        assert (await output_of(session), await session.wait()) == ({1: b"a\n", 2: b""}, 3)
-        await session.close()
-
-    asyncio.run(body())
 
 
 def test_an_attached_session_gets_what_is_written_before_its_first_read(tmp_path):

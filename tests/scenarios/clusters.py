@@ -12,9 +12,7 @@ import yaml
 
 from cluster._base.config import PROFILES, ClusterSpec, Timing
 from cluster._base.errors import StatusError
-from cluster._experiments.checkers.kubernetes.daemonsets import find_duplicate_daemon_pods
 from cluster._experiments.checkers.kubernetes.scheduling import find_rebound_pods
-from cluster._experiments.checkers.raft import find_duplicate_leaders
 from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.meta import condition, controller_of, deleting, key_of, name_of, revision_of, uid_of
@@ -26,6 +24,7 @@ from cluster._world.sim import SimWorld
 from cluster._world.wire import unpack
 from nodes._runtime.interface import BOOT_FILE, ContainerKey
 from store.client.client import StoreClient
+from tests.cluster.experiments.checkers.invariants import find_duplicate_daemon_pods, find_duplicate_leaders
 from tests.scenarios.event_log import EventLog
 
 Object = dict[str, Any]
@@ -85,11 +84,6 @@ class Cluster:
         problems = [*map(str, found), *self.event_log.violations]
         assert not problems, "\n".join(problems)
 
-    @property
-    def chronicle(self) -> EventLog:
-        """An earlier name of `event_log`."""
-        return self.event_log
-
     # ── acting ───────────────────────────────────────────────────────────────────────────────────────────────
 
     async def apply(self, name: str, **spec: Any) -> None:
@@ -115,8 +109,6 @@ class Cluster:
             return found is not None and revision_of(found) >= revision_of(obj)
 
         await self.until(caught_up, f"{obj['kind']} {key_of(obj)} as written is seen", within=30.0)
-
-    seen = wait_until_seen  # an earlier name
 
     async def set_image(self, kind: str, name: str, container: str, image: str, namespace: str = "default") -> None:
         containers = [{"name": container, "image": image}]
@@ -254,6 +246,3 @@ def _run(scenario: Scenario, seed: int, spec: ClusterSpec) -> None:
             cluster.check_invariants()
 
         world.run(boot_and_run())
-
-
-tell = run_scenario  # an earlier name

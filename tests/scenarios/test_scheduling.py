@@ -8,7 +8,7 @@ import pytest
 from cluster._kubernetes.api.core.volume_views import SELECTED_NODE
 from cluster._kubernetes.api.meta import annotations_of, name_of
 from cluster._kubernetes.api.views import pod_node
-from tests.scenarios.clusters import Cluster, tell
+from tests.scenarios.clusters import Cluster, run_scenario
 
 pytestmark = pytest.mark.slow
 
@@ -28,7 +28,7 @@ def test_volumes_are_made_where_their_pods_go_and_keep_them_there(seed):
     """Whatever dies: the leading scheduler ends again and again meanwhile."""
 
     async def scenario(c: Cluster):
-        await c.chronicle.follow("StatefulSet", "PersistentVolumeClaim", "PersistentVolume")
+        await c.event_log.follow("StatefulSet", "PersistentVolumeClaim", "PersistentVolume")
         await c.apply("statefulset-web", volumeClaimTemplates=[CLAIM], podManagementPolicy="Parallel")
         rng = Random(seed)
         for _ in range(3):
@@ -50,4 +50,4 @@ def test_volumes_are_made_where_their_pods_go_and_keep_them_there(seed):
         await c.until(lambda: c.settled(WEB, 3), "three pods again")
         assert places(c) == before
 
-    tell(scenario, seed, masters=2, store=1)
+    run_scenario(scenario, seed, masters=2, store=1)

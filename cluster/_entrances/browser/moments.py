@@ -86,8 +86,6 @@ def check_file_name(name: str) -> None:
 def link_of(moment: Moment) -> str:
     """Returns the part of the address after `#`. Raises UsageError if no page would open it."""
     data = asdict(moment)
-    if not moment.lesson:  # so that a site of an earlier release opens it too
-        del data["lesson"]
     data["inputs"] = [{key: value for key, value in each.items() if value or key == "time"} for each in data["inputs"]]
     packed = zlib.compress(json.dumps(data, separators=(",", ":")).encode(), 9)
     link = base64.urlsafe_b64encode(packed).decode().rstrip("=")

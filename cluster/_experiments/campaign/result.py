@@ -74,8 +74,6 @@ class Result:
         data = asdict(self) | {name: list(getattr(self, name)) for name in _TUPLES}
         if not self.parcel:  # the results of scenarios are kept as JSON
             del data["parcel"]
-        if not self.ended_task:  # an earlier release refuses the key
-            del data["ended_task"]
         return data
 
 

@@ -131,6 +131,18 @@ def nothing_to_check(check: str, what: str, remedy: str = "bring some about, or 
     return Finding(check, "unknown", summary, missing="data")
 
 
+def predates_leader_timers(run: Run) -> bool:
+    """Returns whether the run is of a release in which a leader's identity was its host's name, and a toleration was
+    counted from the taint's timeAdded. Its timing lacks a field that came with those changes."""
+    return bool(run.meta.timing) and "store_write_timeout" not in run.meta.timing
+
+
+def of_other_rules(check: str) -> Finding:
+    """Returns the finding for a run whose controllers followed other rules than those that the check knows."""
+    summary = "an earlier release has recorded the run, and its controllers followed other rules; repeat the run"
+    return Finding(check, "unknown", summary)
+
+
 def summarize(
     check: str,
     violations: Sequence[str],

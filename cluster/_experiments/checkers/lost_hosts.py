@@ -40,12 +40,6 @@ def timing_of(run: Run) -> Timing:
     return Timing(**values)
 
 
-def predates_leader_timers(run: Run) -> bool:
-    """Returns whether the run is of a release in which a leader's identity was its host's name, and a toleration was
-    counted from the taint's timeAdded. Its timing lacks a field that came with those changes."""
-    return bool(run.meta.timing) and "store_write_timeout" not in run.meta.timing
-
-
 def leader_timeout(run: Run, role: str, at: float = -math.inf) -> float:
     """Returns the seconds after which the others must have given up on a leader that is silent from that time on."""
     timing = timing_of(run)

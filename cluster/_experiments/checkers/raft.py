@@ -15,7 +15,6 @@ from cluster._experiments.checkers.checker import (
     Check,
     Finding,
     Needs,
-    Violation,
     nothing_to_check,
     summarize,
 )
@@ -76,19 +75,6 @@ def _duplicate_leaders(roles: Iterable[RaftEvent]) -> Iterator[tuple[RaftEvent, 
             first = leaders.setdefault(event.get("term"), event)
             if (first.host, first.boot) != (event.host, event.boot):
                 yield first, event
-
-
-def find_duplicate_leaders(records: Iterable[Record]) -> list[Violation]:
-    """Terms with two leaders, from a journal alone."""
-    records = records if isinstance(records, Sequence) else list(records)
-    return [
-        Violation(
-            "one leader per term",
-            f"term {first.get('term')} has two leaders: {first.label} and {second.label}",
-            (records[first.number], records[second.number]),
-        )
-        for first, second in _duplicate_leaders(raft_events(records, "role"))
-    ]
 
 
 def _check_one_leader_per_term(run: Run, _: Options) -> Finding:

@@ -314,7 +314,6 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
     }
     if run.masked_scenario:
         data["maskedScenario"] = run.masked_scenario
-        data["masksCredentials"] = True  # earlier releases read this
     if run.members:
         data[_MEMBERS] = {name: _member_summary(member) for name, member in run.members.items()}
     _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))

@@ -65,7 +65,7 @@ class ParseContext:
     file: str
     folder: Path | None = None
     known: CheckSchemas | None = None
-    inputs: Inputs = field(default_factory=Inputs, kw_only=True)
+    inputs: Inputs = field(default_factory=Inputs)
     problems: Problems = field(default_factory=Problems)
     targets: list[tuple[Target, YamlPart]] = field(default_factory=list)
     conditions: list[tuple[Condition, YamlPart]] = field(default_factory=list)

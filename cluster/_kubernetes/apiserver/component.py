@@ -255,9 +255,6 @@ class Apiserver:
     async def wait_until_ready(self) -> None:
         await self.pipeline.ready.wait()
 
-    async def wait_until_roles_ready(self) -> None:
-        await self.pipeline.roles_ready.wait()
-
     async def check_store(self) -> None:
         if self.pipeline.ready.is_set():
             await self.store_health.check()

@@ -53,9 +53,10 @@ class FailedPodBackoff:
 
 
 @dataclass(slots=True)
-class _Memory(FailedPodBackoff):
+class Memory:
     """The controller's memory. If `observed` is set, it keeps a census of each reconciled DaemonSet, by its uid."""
 
+    failed_pods: FailedPodBackoff = field(default_factory=FailedPodBackoff)
     censuses: dict[str, Census] = field(default_factory=dict)
     observed: bool = False
     names: dict[str, dict[str, str]] = field(default_factory=dict)
@@ -118,7 +119,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
 
 def _census(view: View, daemonset: Object, revision: str, ctx: Context) -> tuple[Census, bool]:
     """Returns the set's census, and whether all nodes and pods had to be read for it."""
-    kept = ctx.memory.censuses if isinstance(ctx.memory, _Memory) and ctx.memory.observed else {}
+    kept = ctx.memory.censuses if ctx.memory.observed else {}
     found = kept.get(meta.uid_of(daemonset))
     if found is not None and found.holds_for(daemonset, revision, ctx.now):
         return found, False
@@ -241,7 +242,7 @@ def _pods_to_keep(state: _SyncState, running: list[Object]) -> list[Object]:
 
 def _remove_failed(state: _SyncState, node: str, pod: Object) -> None:
     message = f"Found failed daemon pod {meta.key_of(pod)} on node {node}, will try to kill it"
-    waits: FailedPodBackoff = state.ctx.memory
+    waits: FailedPodBackoff = state.ctx.memory.failed_pods
     key = f"{meta.uid_of(state.daemonset)}/{meta.generation_of(state.daemonset)}/{node}"
     remaining = waits.remaining(key, meta.uid_of(pod), state.ctx.monotonic)
     if remaining > 0 and not state.ctx.is_disabled("daemon-backoff"):
@@ -280,7 +281,7 @@ def _why_deleted(view: View, state: _SyncState, pod: Object) -> tuple[str, Trigg
 def _creations(view: View, state: _SyncState) -> Iterator[Action]:
     """A create that seemed to fail may still take effect. So it is repeated under the same name, and makes no twin."""
     daemonset, ctx = state.daemonset, state.ctx
-    remembered = ctx.memory.names if isinstance(ctx.memory, _Memory) else {}
+    remembered = ctx.memory.names
     tried = remembered.get(meta.uid_of(daemonset), {}) if ctx.failure else {}
     names = remembered[meta.uid_of(daemonset)] = {}
     for node in state.create[:BURST]:
@@ -461,7 +462,7 @@ def _eligibility_keys(view: View, kind: str, old: Object | None, new: Object | N
     ]
 
 
-def _observe(memory: _Memory, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
+def _observe(memory: Memory, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
     memory.observed = True
     if not memory.censuses:
         return
@@ -484,7 +485,7 @@ CONTROLLER = Controller(
     keys=_keys,
     lenient_keys=_eligibility_keys,
     reconcile=reconcile,
-    memory=_Memory,
+    memory=Memory,
     observe=_observe,
     paced=True,
 )

@@ -41,7 +41,7 @@ class _Timer:
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     """Starts, cancels or fires the timer of one pod."""
-    timers: dict[str, _Timer] = ctx.memory if isinstance(ctx.memory, dict) else {}  # older programs pass no timers
+    timers: dict[str, _Timer] = ctx.memory
     plan = PlanBuilder()
     pod = view.get("Pod", *meta.split_key(key))
     if key in timers and meta.uid_of(timers[key].pod) != meta.uid_of(pod or {}):

@@ -45,10 +45,6 @@ def by_number(names: Iterable[str]) -> list[str]:
     return sorted(names, key=lambda name: (len(name), name))
 
 
-async def survey_disks(layout: Layout, spec: ClusterSpec) -> Survey:
-    return (await take_census(layout, spec)).survey
-
-
 def check_engine(spec: ClusterSpec) -> None:
     """Raises UsageError unless the disks are those of Capstan's own Raft."""
     if spec.engine != "raft":

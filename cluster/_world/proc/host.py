@@ -37,10 +37,10 @@ def _cpu_wait() -> float:
 class ProcClock:
     """Real time with the machine's skew, and the time of the host's event loop."""
 
-    def __init__(self, network: NetworkState, loop: asyncio.AbstractEventLoop | None = None) -> None:
+    def __init__(self, network: NetworkState, loop: asyncio.AbstractEventLoop) -> None:
         self._network = network
-        self._loop_time = loop.time if loop else time.monotonic
-        self._loop_ahead = self._loop_time() - time.monotonic()
+        self._loop = loop
+        self._loop_ahead = loop.time() - time.monotonic()
 
     def now(self) -> float:
         now = self._network.time()
@@ -56,7 +56,7 @@ class ProcClock:
         """
         if self._network.drifting_loop is not None:
             return self._network.drifting_loop.time()
-        coarse = self._loop_time()
+        coarse = self._loop.time()
         fine = time.monotonic() + self._loop_ahead
         if fine >= coarse:
             return fine

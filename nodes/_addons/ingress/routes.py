@@ -131,9 +131,6 @@ class Rule:
         weights = [backend.weight for backend in self.backends]
         return rng.choices(self.backends, weights)[0] if any(weights) else Backend("", 0, invalid="it has no backend")
 
-    def new_path(self, path: str, filter: str = "urlRewrite") -> str:
-        return self.new_target(path, "", filter)
-
     def new_target(self, path: str, query: str, filter: str = "urlRewrite") -> str:
         """Returns the path and the query that a request goes on with. Only a rewrite or a filter changes them."""
         if self.rewrite:

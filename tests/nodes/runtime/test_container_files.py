@@ -23,7 +23,7 @@ def test_volumes_are_links_below_home(tmp_path: Path) -> None:
     folders = ContainerFiles(str(tmp_path))
     volumes = (Volume("conf", {"a/b": b"1"}), Volume("data", claim="default_data"), Volume("tmp"))
     mounts = (Mount("conf", "/etc/app"), Mount("data", "/data"), Mount("tmp", "/t", sub_path="x"))
-    work = folders.prepare(spec(*volumes, mounts=mounts, work="/srv"))
+    work = folders.prepare(spec(*volumes, mounts=mounts, work="/srv")).work
     home = folders.home(KEY)
     assert work == home / "srv"
     assert (home / "etc/app/a/b").read_bytes() == b"1"
@@ -80,11 +80,3 @@ def test_what_an_earlier_release_has_kept_is_read(tmp_path):
     assert files.kept(KEY) == Kept("nginx")
     (files.of(KEY) / "spec").write_bytes(pack(written)[:20])
     assert files.kept(KEY) == Kept()
-
-
-def test_an_older_program_keeps_and_reads_a_dict(tmp_path):
-    files = ContainerFiles(str(tmp_path))
-    with pytest.warns(DeprecationWarning, match="ContainerFiles.prepare"):
-        assert files.prepare(spec(), {"own": 1}) == files.home(KEY)
-    with pytest.warns(DeprecationWarning, match="ContainerFiles.read_program"):
-        assert files.read_program(KEY) == {"own": 1}

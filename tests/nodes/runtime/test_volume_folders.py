@@ -35,7 +35,7 @@ def test_an_update_that_is_cut_short_shows_one_version(tmp_path, monkeypatch, st
 def test_a_sub_path_and_a_mount_inside_another_outlast_an_update(tmp_path):
     files = ContainerFiles(str(tmp_path))
     mounts = (Mount("tmp", "/etc/app/tmp"), Mount("v", "/etc/app"), Mount("v", "/one", "a"))
-    home = files.prepare(spec(OLD, Volume("tmp"), mounts=mounts))
+    home = files.prepare(spec(OLD, Volume("tmp"), mounts=mounts)).work
     VolumeFolders(str(tmp_path)).set_up(KEY.pod, NEW)
     assert ((home / "etc/app/a").read_text(), (home / "one").read_text()) == ("2", "1")
     assert (home / "one").stat().st_mode & 0o777 == 0o400
@@ -44,7 +44,7 @@ def test_a_sub_path_and_a_mount_inside_another_outlast_an_update(tmp_path):
 
 def test_a_mount_replaces_no_data_of_a_disk(tmp_path):
     files, disk = ContainerFiles(str(tmp_path / "node")), Volume("d", disk="..")
-    home = files.prepare(spec(disk, mounts=(Mount("d", "/data"),)))
+    home = files.prepare(spec(disk, mounts=(Mount("d", "/data"),))).work
     assert (home / "data").resolve().parent == tmp_path / ".disks"
     (home / "data/a").write_text("mine")
     with pytest.raises(RuntimeFailure, match="would replace data"):

@@ -11,7 +11,6 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.linearizability import check as linearizability
-from cluster._experiments.checkers.raft import find_duplicate_leaders
 from cluster._experiments.history.record import Kind, Operation, Recorder
 from cluster._world.faults import Bandwidth, Delay, Duplicate, Loss, Partition, Reorder
 from cluster._world.host import Host
@@ -21,6 +20,7 @@ from cluster._world.sim import SimWorld
 from store.client.client import MemberStatus, StoreClient
 from store.engines.raftos.config import Config
 from store.engines.raftos.member import RaftosMember
+from tests.cluster.experiments.checkers.invariants import find_duplicate_leaders
 
 Members = dict[str, RaftosMember]
 Story = Callable[[SimWorld, Members, StoreClient], Awaitable[None]]

@@ -72,7 +72,7 @@ class StudentMember(member.Member):
         stored = Stored(recovered.hard, entries=recovered.entries)
         self.node = StudentNode(self._raft_config(), stored, host.rng, host.clock.monotonic())
         self.node.boot(seam, host.clock.monotonic())
-        self.term_guard = TermGuard(host.name, self.node, recovered.hard.term, is_blank=recovered._is_blank)  # noqa: SLF001
+        self.term_guard = TermGuard(host.name, self.node, recovered.hard.term, is_blank=recovered.is_blank)
 
     def _on_broken_duty(self, duty: str, sentence: str) -> None:
         self._seam.broken(duty, sentence)

@@ -27,15 +27,10 @@ _LEASE = "kube-controller-manager"
 _NOT_READY = "node.kubernetes.io/not-ready"
 
 
-def find_duplicate_daemon_pods(events: Iterable[RawWatchEvent]) -> list[Violation]:
-    """Nodes with two pods of one DaemonSet that have not finished; a pod that is being deleted still counts.
-
-    A pod counts for the node that it is bound to, or to which its required node affinity pins it."""
-    return [_violation(pods) for pods in _duplicates(events)]
-
-
 def _duplicates(events: Iterable[RawWatchEvent]) -> Iterator[list[Object]]:
-    """Yields a DaemonSet's pods on a node whenever a further one is created there. That one is the last."""
+    """Yields a DaemonSet's pods on a node whenever a further one is created there. That one is the last.
+
+    A pod counts until it has finished or is gone, for the node that it is bound to or that its affinity pins it to."""
     live: dict[tuple[str, str], dict[str, Object]] = {}
     places: dict[str, tuple[str, str]] = {}
     for event in events:

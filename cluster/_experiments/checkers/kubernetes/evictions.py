@@ -8,7 +8,7 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from cluster._experiments.checkers.checker import Check, Finding, Needs
+from cluster._experiments.checkers.checker import Check, Finding, Needs, of_other_rules, predates_leader_timers
 from cluster._experiments.checkers.fault_windows import Window, merge_windows
 from cluster._experiments.checkers.kubernetes.manager_timers import ManagerTimers, has_lab_lifecycle
 from cluster._experiments.checkers.kubernetes.node_taints import (
@@ -18,7 +18,6 @@ from cluster._experiments.checkers.kubernetes.node_taints import (
     taint_periods,
     tolerated_seconds,
 )
-from cluster._experiments.checkers.lost_hosts import predates_leader_timers
 from cluster._experiments.checkers.object_checks import Object, ViolationCollector, describe_object, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -56,6 +55,8 @@ class _Timer:
 
 def check_evictions(run: Run, options: Options) -> Finding:
     """Kubernetes, "Taint based Evictions" and "Nodes"."""
+    if predates_leader_timers(run):
+        return of_other_rules(NAME)
     timers, periods = ManagerTimers(run, options["slack"]), taint_periods(run)
     losses, outages = _readiness(run)
     if has_lab_lifecycle(
@@ -73,7 +74,7 @@ def check_evictions(run: Run, options: Options) -> Finding:
             flaws.append(_evicted_in_outage(stay, stay.evicted_at, own, outages, timers))
             flaws.append(_evicted_early(run, stay, stay.evicted_at, own, timers))
         overdue = _overdue_timer(stay, own, timers, within)
-        if overdue is not None and not predates_leader_timers(run):
+        if overdue is not None:
             flaws.append(
                 f"stayed on {node} for {overdue.counted:.1f} s under a taint that it tolerates for "
                 f"{overdue.tolerated:g} s"
@@ -89,23 +90,7 @@ def _without_unreachable(period: TaintPeriod) -> TaintPeriod:
     return replace(period, taints=[taint for taint in period.taints if taint.get("key") != _UNREACHABLE])
 
 
-def _evicted_under_young_taint(stay: _Stay, now: float, periods: Sequence[TaintPeriod], slack: float) -> str:
-    """The rule of earlier releases, in which neither a new leader nor a new pod started a timer anew."""
-    taints = [taint for period in periods if period.since <= now <= period.until for taint in period.taints]
-    tolerated = min(stay.tolerates(taints))
-    if tolerated == math.inf:
-        return ""
-    tainted = merge_windows((period.since, period.until) for period in periods)
-    age = now - max(since for since, _ in tainted if since <= now)
-    if age >= tolerated - slack:
-        return ""
-    node = views.pod_node(stay.pod)
-    return f"was evicted from {node} at {now:.3f} s, after {age:.1f} s of its {tolerated:g} s toleration"
-
-
 def _evicted_early(run: Run, stay: _Stay, now: float, periods: Sequence[TaintPeriod], timers: ManagerTimers) -> str:
-    if predates_leader_timers(run):
-        return _evicted_under_young_taint(stay, now, periods, timers.slack)
     possible = _possible_timers(run, stay, now, periods, timers)
     if any(timer.counted >= timer.tolerated - timers.slack for timer in possible):
         return ""

@@ -2,8 +2,7 @@
 
 from collections.abc import Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding, Needs
-from cluster._experiments.checkers.lost_hosts import predates_leader_timers
+from cluster._experiments.checkers.checker import Check, Finding, Needs, of_other_rules, predates_leader_timers
 from cluster._experiments.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -19,6 +18,8 @@ LEADERLESS_KINDS = ("Lease", "Event")
 def check_lease_holders(run: Run, options: Options) -> Finding:
     """Kubernetes, client-go's leader election: one instance acts at a time. A request that a leader sent in time may be
     carried out a little later, for which there is `slack`."""
+    if predates_leader_timers(run):
+        return of_other_rules("one-holder-per-lease")
     violations = ViolationCollector("one-holder-per-lease")
     holders = _lease_holders(run)
     for now, server, data, _ in journal_events(run, "write"):
@@ -35,8 +36,7 @@ def check_lease_holders(run: Run, options: Options) -> Finding:
             f"but {holder} has held the Lease {lease} since {since:.3f} s",
             hosts=[host, server, holder],
         )
-    if not predates_leader_timers(run):
-        _check_identities(run, violations)
+    _check_identities(run, violations)
     return violations.finding("writes by leader-elected components")
 
 

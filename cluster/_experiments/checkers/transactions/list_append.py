@@ -240,12 +240,6 @@ MAX_UNREAD_APPENDS = 50
 many."""
 
 
-def dependency_graph(analysis: ListAppendAnalysis) -> list[dict[int, int]]:
-    """For each transaction its successors with the bits of `cycles`: dependencies by writes and reads, process order,
-    and real time (without edges that follow from others)."""
-    return _subgraph(analysis, range(len(analysis.history)))
-
-
 def dependency_cycles(
     analysis: ListAppendAnalysis, allowed: int, more: Sequence[tuple[int, int, int]] = (), most: int = 0
 ) -> list[Cycle]:

@@ -44,6 +44,6 @@ class StarvationMonitor:
         now = self._time()
         if period := self._starvation.observe(now, ran, waited, late):
             self._page.mark_starved(period.goes_on)
-            self._events.add_to_journal(STARVED, period.as_note())
+            self._events.add_to_journal(STARVED, period._asdict())
         if self._starvation.is_starved:
             self.last_starved = now

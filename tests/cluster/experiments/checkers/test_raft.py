@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from cluster._experiments.checkers.raft import find_duplicate_leaders
+from tests.cluster.experiments.checkers.invariants import find_duplicate_leaders
 from tests.cluster.experiments.checkers.runs import note, run, run_check, strike
 
 

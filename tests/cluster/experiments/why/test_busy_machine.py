@@ -146,7 +146,7 @@ def test_the_members_of_a_federation_share_the_machine() -> None:
 def test_a_failover_after_a_standstill_is_the_machines_and_needs_no_warning(subject: str, tmp_path: Path) -> None:
     story = Failovers()
     period = Starvation(94.5).observe(100.01, ran=0.02, waited=0.01, late=5.01)
-    story.notes.append((100.01, 0, "supervisor", 1, STARVED, period.as_note()))
+    story.notes.append((100.01, 0, "supervisor", 1, STARVED, period._asdict()))
     answer = story.why(subject)
     assert answer.headline.endswith(" because your machine stood still.")
     assert "did not run for at least 5 s" in answer.steps[0].text

@@ -64,4 +64,4 @@ def test_every_way_to_write_a_large_object_validates_it_beside_the_loop(monkeypa
 @pytest.mark.parametrize("body", [b'{"a":1,"a":2}', rb'{"a":1,"a":"\u0022\u0022"}', rb'{"a":1,"\u0061":"\""}'])
 def test_the_quick_search_for_duplicate_fields_misses_none(body):
     decoded = bodies.decode_body(body, "application/json")
-    assert bodies.duplicate_fields(body, "application/json", decoded) == ['duplicate field "a"']
+    assert list(bodies.repeated_fields(body, "application/json", decoded)) == ['duplicate field "a"']

@@ -8,7 +8,7 @@ import pytest
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers import controller_revisions
 from cluster._kubernetes.controllers.controller import Failure
-from cluster._kubernetes.controllers.daemonset import CONTROLLER, FailedPodBackoff, reconcile
+from cluster._kubernetes.controllers.daemonset import CONTROLLER, Memory, reconcile
 from cluster._kubernetes.controllers.daemonset_pods import NodeEligibility, node_eligibility, pinned_pod, target_node
 from cluster.controllers.plan import Create, Delete, Emit, Object, Patch, Plan, Update
 from tests.cluster.kubernetes.controllers.objects import NOW, ctx, node, of, stamp, template, view, workload
@@ -16,8 +16,8 @@ from tests.cluster.kubernetes.controllers.objects import NOW, ctx, node, of, sta
 KEY = "default/web"
 
 
-def look(*objects: Object, now: float = NOW, memory: FailedPodBackoff | None = None) -> Plan:
-    return reconcile(view(*objects), KEY, ctx(now, memory=memory or FailedPodBackoff()))
+def look(*objects: Object, now: float = NOW, memory: Memory | None = None) -> Plan:
+    return reconcile(view(*objects), KEY, ctx(now, memory=memory or Memory()))
 
 
 def revision_of(ds: Object, number: int = 1) -> Object:
@@ -156,7 +156,7 @@ def test_of_two_on_a_node_the_older_bound_one_stays() -> None:
 
 
 def test_a_failed_pod_is_replaced_with_backoff() -> None:
-    ds, memory = daemonset(), FailedPodBackoff()
+    ds, memory = daemonset(), Memory()
 
     def failed(uid: str) -> Object:
         p = daemon_pod(ds, "a", phase="Failed")

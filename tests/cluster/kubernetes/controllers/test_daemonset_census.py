@@ -64,7 +64,7 @@ def disturb(rng, world, ds):
 
 def test_plans_are_those_of_a_look_at_every_node(seed, monkeypatch):
     monkeypatch.setattr(controller, "BURST", 3)
-    rng, plain, now, spared = Random(seed), controller.FailedPodBackoff(), NOW, 0
+    rng, plain, now, spared = Random(seed), controller.Memory(), NOW, 0
     world = Watched(*(node(f"n{i}") for i in range(12)))
     for step in range(200):
         if step % 20 == 0:

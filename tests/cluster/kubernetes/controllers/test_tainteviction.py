@@ -41,7 +41,7 @@ EVICTIONS: list[tuple[str, Object, Object, float | None]] = [
 
 @pytest.mark.parametrize(("why", "p", "where", "left"), EVICTIONS, ids=[row[0] for row in EVICTIONS])
 def test_eviction(why: str, p: Object, where: Object, left: float | None) -> None:
-    plan = tainteviction.reconcile(view(p, where), "default/p", ctx())
+    plan = tainteviction.reconcile(view(p, where), "default/p", ctx(memory={}))
     if left == 0:
         assert [d.uid for d in of(plan, Delete)] == ["pod-p"], why
         assert of(plan, Emit)[0].reason == "TaintManagerEviction"

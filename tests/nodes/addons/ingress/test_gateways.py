@@ -207,5 +207,5 @@ def test_a_route_matches_the_normalized_path():
     rewrite = "filters: [{type: URLRewrite, urlRewrite: {path: {replacePrefixMatch: /new}}}]"
     routes = routes_of(gateway(), route("blue", rule=f"matches: [{{path: {{value: /admin}}}}], {rewrite}"))
     path = "/x/../%61dmin//a%2fb"
-    assert routes.find(Request("h", path)).new_path(path) == "/new/a%2Fb"
+    assert routes.find(Request("h", path)).new_target(path, "") == "/new/a%2Fb"
     assert reached(routes, "h/admin%2Fa") is reached(routes, "h/admin/..") is None

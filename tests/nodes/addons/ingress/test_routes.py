@@ -82,7 +82,7 @@ def test_a_canary_gets_its_share(lesson, host, share):
 
 def test_a_path_is_rewritten_with_its_groups():
     routes = routes_of(ingress("a", "", "/api(/|$)(.*)", rewrite_target="/$2"))
-    assert [routes.find(Request("", path)).new_path(path) for path in ("/api", "/api/v1/x")] == ["/", "/v1/x"]
+    assert [routes.find(Request("", path)).new_target(path, "") for path in ("/api", "/api/v1/x")] == ["/", "/v1/x"]
     assert reached(routes, "/apis") is None
 
 

@@ -58,11 +58,6 @@ def decode_body(body: bytes, content_type: str) -> Any:
     return value
 
 
-def duplicate_fields(body: bytes, content_type: str, decoded: Any = None) -> list[str]:
-    """Returns the messages of `repeated_fields`."""
-    return list(repeated_fields(body, content_type, decoded))
-
-
 def repeated_fields(body: bytes, content_type: str, decoded: Any = None) -> dict[str, str]:
     """Returns a message for each field that a body has more than once, with the path of the field after which it is
     repeated, or "" in YAML. `decoded` is the result of `decode_body`, which saves time."""

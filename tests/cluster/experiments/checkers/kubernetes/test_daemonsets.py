@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from cluster._experiments.checkers.kubernetes.daemonsets import find_duplicate_daemon_pods
 from cluster._experiments.history.run import ObjectEvent
+from tests.cluster.experiments.checkers.invariants import find_duplicate_daemon_pods
 from tests.cluster.experiments.checkers.runs import node, note, obj, pod, run, run_check, seen
 
 

@@ -64,4 +64,4 @@ def test_a_restarted_leader_needs_a_new_identity() -> None:
         events = [seen(1.0, "ADDED", before), seen(3.0, "MODIFIED", after)]
         assert run_check("one-holder-per-lease", run(records=records, events=events)).outcome == outcome
         of_earlier_release = with_meta(run(records=records, events=events), timing={"leader_lease": 15.0})
-        assert run_check("one-holder-per-lease", of_earlier_release).outcome == "ok"
+        assert run_check("one-holder-per-lease", of_earlier_release).outcome == "unknown"

@@ -110,9 +110,10 @@ def test_a_timer_may_be_older_than_a_run_on_a_running_cluster():
 
 
 @pytest.mark.parametrize("name", ["early", "late", "by the age of the taint", "by the last leader's timer"])
-def test_a_run_of_an_earlier_release_is_judged_by_the_age_of_the_taint(name):
+def test_a_run_of_an_earlier_release_whose_timers_followed_other_rules_is_unknown(name):
     stored = with_meta(EVICTIONS[name][0], timing={"node_monitor_grace": 40.0})
-    assert run_check("evicted-by-the-rules", stored).outcome == ("violated" if name == "early" else "ok")
+    finding = run_check("evicted-by-the-rules", stored)
+    assert (finding.outcome, "repeat the run" in finding.summary) == ("unknown", True)
 
 
 def status_heartbeat(time):

@@ -14,7 +14,7 @@ from cluster._experiments.checkers.options import Options
 from cluster._experiments.checkers.transactions.anomalies import MODELS, forbidding_models, weakest_forbidding_models
 from cluster._experiments.checkers.transactions.check import check_list_append
 from cluster._experiments.checkers.transactions.cycles import PROCESS, REALTIME, RW, WR, WW, find_cycles
-from cluster._experiments.checkers.transactions.list_append import analyze_history, dependency_cycles, dependency_graph
+from cluster._experiments.checkers.transactions.list_append import _subgraph, analyze_history, dependency_cycles
 from cluster._experiments.checkers.transactions.suspects import find_suspects
 from cluster._experiments.history.record import NEVER, Operation, Outcome
 from cluster._experiments.history.run import Meta, Run
@@ -281,7 +281,7 @@ def test_the_suspects_have_the_cycles_of_the_whole_graph(more: int) -> None:
     cycles = 0
     for number in range(20):
         analysis = analyze_history(with_stale_reads(Random(number)))
-        whole = find_cycles(dependency_graph(analysis), WW | WR | RW | more)
+        whole = find_cycles(_subgraph(analysis, range(len(analysis.history))), WW | WR | RW | more)
         assert set(dependency_cycles(analysis, WW | WR | RW | more)) == set(whole)
         cycles += len(whole)
     assert cycles >= 5

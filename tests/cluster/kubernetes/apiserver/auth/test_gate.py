@@ -42,7 +42,7 @@ def behind(tmp_path: Path) -> Callable[[Callable[[Browser], Awaitable[None]]], N
             )
             server = Apiserver(host, settings)
             running = asyncio.ensure_future(server.run())
-            await server.wait_until_roles_ready()
+            await server.pipeline.roles_ready.wait()
             await story(Browser(Handlers(server, "127.0.0.1:6443")))
             running.cancel()
             await asyncio.gather(running, return_exceptions=True)

@@ -172,7 +172,7 @@ def test_no_request_breaks_the_apiserver_or_the_cluster(seed: int, tmp_path: Pat
         )
         server = Apiserver(await world.join("apiserver-9", "master-0"), config)
         running = asyncio.ensure_future(server.run())
-        await server.wait_until_roles_ready()
+        await server.pipeline.roles_ready.wait()
         handlers = Handlers(server, "127.0.0.1:6443")
         await furnish(handlers)
         documents = [json.loads(answer.body) for answer in await documents_of(handlers)]
