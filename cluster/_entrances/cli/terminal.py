@@ -47,7 +47,9 @@ class _FilteredStream:
         return getattr(self._stream, name)
 
 
-class _CommandFilter:
+class CommandFilter:
+    """Masks the secrets in a text of the command with these arguments, as far as `notes` has them by then."""
+
     def __init__(self, args: Sequence[str], notes: secret_notes.SecretNotes) -> None:
         self._args = args
         self._notes = notes
@@ -76,7 +78,7 @@ def filtering(args: Sequence[str], *, quotes_files: bool) -> Iterator[None]:
         return
     before = sys.stdout, sys.stderr
     with secret_notes.collecting() as notes:
-        command = _CommandFilter(args, notes)
+        command = CommandFilter(args, notes)
         if sys.stdout is not None and not shows_values(args):
             sys.stdout = _FilteredStream(sys.stdout, command.with_files if quotes_files else command.without_files)
         if sys.stderr is not None:

@@ -68,7 +68,7 @@ def why_command(
         time = None if at is None else time_in(evidence, at)
         _print_suggestions(evidence, time, output, counts_seconds=bool(run) or is_simulated(folder(cluster or "dev")))
         return 0
-    answer = ask(evidence, "/".join(words), namespace, at, partial(_recording, run, cluster) if verify else None)
+    answer = ask(evidence, "/".join(words), namespace, at, partial(chosen_recording, run, cluster) if verify else None)
     if output == "json":
         print(json.dumps(answer.data(), indent=4))
     else:
@@ -84,7 +84,7 @@ def chosen_evidence(run: str | None, cluster: str | None) -> Evidence:
     return evidence_in_run(run_directory.load(Path(run))[0], cluster or "")
 
 
-def _recording(run: str | None, cluster: str | None) -> Recording:
+def chosen_recording(run: str | None, cluster: str | None) -> Recording:
     from cluster._experiments.execution import run_directory
     from cluster._library.explanation import verification  # slow imports that a plain answer does without
 

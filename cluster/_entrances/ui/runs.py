@@ -1,7 +1,7 @@
 """The runs on the page: those of the folder, and those that it starts and follows line by line.
 
-A scenario runs as the command `run`. A whole `survive` counts as one run. The replays of `why --verify` run as a
-command too, and are not listed."""
+A scenario runs as the command `run`. A whole `survive` counts as one run. The replays of `why --verify` run in a
+process of their own too, and are not listed."""
 
 import asyncio
 import json
@@ -9,6 +9,7 @@ import logging
 import os
 import secrets
 import sys
+import tempfile
 from collections import deque
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from contextlib import suppress
@@ -179,7 +180,7 @@ class Runs:
             file = str(folder / run_directory.SCENARIO)
             replace_file(folder / run_directory.SCENARIO, text.encode(), mode_for(text))
             words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--cluster={on}")
-            process = await _start_command(words, errors=asyncio.subprocess.STDOUT)
+            process = await _start_command(words)
             command = replaying(file, world, seed, on=on)
             job = Job(files.parse(text, file), folder, world, on, command, parent, process)
             job.changed = folder.stat().st_mtime
@@ -264,17 +265,17 @@ class Replays:
     could not be ended."""
 
     def __init__(self) -> None:
-        self._latest: asyncio.Task[tuple[int, bytes, bytes]] | None = None
+        self._latest: asyncio.Task[verifying.Verification] | None = None
 
     async def verify(self, question: Question) -> dict[str, Any]:
-        """Raises UsageError if the command refuses, or is stopped."""
+        """Raises UsageError if the question cannot be verified, or the replays are stopped."""
         if self._latest is not None:
             self._latest.cancel()
-        work = self._latest = asyncio.create_task(_run_command(verifying.words_for(question)))
+        work = self._latest = asyncio.create_task(_verify_in_worker(verifying.request_for(question)))
         await asyncio.wait((work,))
         if work.cancelled():
             raise UsageError("these replays were stopped, since only the latest question is verified")
-        return verifying.result_of_command(question, *work.result())
+        return verifying.shown(work.result(), question)
 
     async def stop(self) -> None:
         if self._latest is not None:
@@ -282,7 +283,7 @@ class Replays:
             await asyncio.wait((self._latest,))
 
 
-async def _start_command(words: Sequence[str], errors: int) -> asyncio.subprocess.Process:
+async def _start_command(words: Sequence[str]) -> asyncio.subprocess.Process:
     return await asyncio.create_subprocess_exec(
         sys.executable,
         Path(__file__).parents[3] / "launch.py",
@@ -290,23 +291,41 @@ async def _start_command(words: Sequence[str], errors: int) -> asyncio.subproces
         env=os.environ | {TYPED_VARIABLE: program()},
         stdin=asyncio.subprocess.DEVNULL,
         stdout=asyncio.subprocess.PIPE,
-        stderr=errors,
+        stderr=asyncio.subprocess.STDOUT,
         start_new_session=True,  # Ctrl-C reaches it once, through `stop`
         limit=1 << 24,
     )
 
 
-async def _run_command(words: Sequence[str]) -> tuple[int, bytes, bytes]:
-    """Returns the status, the output and the errors of a command that has nothing to undo if it is killed."""
-    process = await _start_command(words, errors=asyncio.subprocess.PIPE)
-    try:
-        output, errors = await process.communicate()
-    except asyncio.CancelledError:
-        with suppress(ProcessLookupError):  # it has just ended by itself
-            process.kill()
-        await process.wait()
-        raise
-    return await process.wait(), output, errors
+async def _verify_in_worker(request: verifying.Request) -> verifying.Verification:
+    """The worker has nothing to undo, so it is killed if this is cancelled."""
+    path = os.pathsep.join(filter(None, (str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH"))))
+    with tempfile.TemporaryFile() as file:
+        process = await asyncio.create_subprocess_exec(
+            *(sys.executable, "-P", "-m", "cluster._entrances.cli.verify_worker"),
+            *(json.dumps(request._asdict()), str(file.fileno())),
+            env=os.environ | {TYPED_VARIABLE: program(), "PYTHONPATH": path},
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=asyncio.subprocess.DEVNULL,
+            stderr=asyncio.subprocess.DEVNULL,
+            pass_fds=(file.fileno(),),
+            start_new_session=True,
+        )
+        try:
+            status = await process.wait()
+        except asyncio.CancelledError:
+            with suppress(ProcessLookupError):  # it has just ended by itself
+                process.kill()
+            await process.wait()
+            raise
+        file.seek(0)
+        if status or not (data := file.read()):
+            raise UsageError(f"the replays have ended with status {status}; `why --verify` in a terminal says more")
+    outcome = json.loads(data)
+    if "error" in outcome:
+        raise UsageError(outcome["error"])
+    verification: verifying.Verification = outcome["verification"]
+    return verification
 
 
 async def _outcome_of_survive(job: Job, work: asyncio.Task[Survival]) -> dict[str, Any]:

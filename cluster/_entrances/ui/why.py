@@ -1,6 +1,6 @@
 """The answers of `capstan why` for the page, about a running cluster or a run that it replays."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from datetime import UTC, datetime
 from functools import lru_cache, partial
 from pathlib import Path
@@ -19,20 +19,18 @@ from cluster._library.simulation.files import is_simulated
 
 
 class Question(NamedTuple):
-    """`source` has the options that name the cluster or the run. `command` takes further options of `why`."""
+    """It is about the cluster of that name, or about a `run`, in which `cluster` names a member of a federation.
+
+    `command` returns the same question as a command line, and takes further options of `why`."""
 
     answer: Answer
     at: float | None
-    source: Sequence[str]
+    cluster: str
+    run: Path | None
     command: Callable[..., str]
 
     def chain(self) -> Chain:
         return chain_of(self.answer) | {"command": self.command()}
-
-    def arguments(self) -> list[str]:
-        """Returns those of `why`. The time is not rounded to milliseconds, which could put it before the event."""
-        moment = [] if self.at is None else [f"--at={self.at:.12f}s"]
-        return [*self.source, *moment, "--", as_typed(self.answer.subject)]
 
 
 def ask_cluster(name: str, subject: str, at: float | None) -> Question:
@@ -43,17 +41,17 @@ def ask_cluster(name: str, subject: str, at: float | None) -> Question:
     if at is not None and 0 <= at < evidence.now:
         moment, past = datetime.fromtimestamp(at, UTC).isoformat(timespec="milliseconds"), at
         words += ["--at", f"{at:.3f}s" if is_simulated(folder(name)) else moment]
-    return Question(answer, past, [f"--cluster={name}"], partial(clicks.command_line, name, *words))
+    return Question(answer, past, name, None, partial(clicks.command_line, name, *words))
 
 
 def ask_run(run: Path, member: str, subject: str, at: float | None) -> Question:
     """Raises UsageError for an unknown subject, or an unknown member of the run's federation."""
     answer = _explainer(run, member).explain(subject, at)
     options = ["--cluster", member] if member else []
-    source = [f"--run={run}", *options]
     if at is not None:
         options += ["--at", f"{at:.3f}s"]
-    return Question(answer, at, source, partial(command_line, "why", as_typed(answer.subject), "--run", run, *options))
+    command = partial(command_line, "why", as_typed(answer.subject), "--run", run, *options)
+    return Question(answer, at, member, run, command)
 
 
 @lru_cache(maxsize=2)

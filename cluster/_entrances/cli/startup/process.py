@@ -58,20 +58,26 @@ def run_command(args: list[str], raises_import_errors: bool = False) -> NoReturn
         os.environ[compiled.VARIABLE] = compiled.PLAIN
         if compiled.in_use():
             restart()
+    with compiled_cores(), _fork_server_ahead(words):
+        from cluster._entrances.cli.main import main
+
+        status = main(args, raises_import_errors)
+    gc.freeze()  # the interpreter's last collections would take a seventh of a short command's time
+    sys.exit(status)
+
+
+@contextmanager
+def compiled_cores() -> Iterator[None]:
+    """Lets the block import the compiled cores. If it turns out to need plain ones, this process starts again."""
     compiled.select(compiled.COMPILED)
     from cluster._base.compiled import dataclass_methods
 
     dataclass_methods.defer()
     try:
-        with _fork_server_ahead(words):
-            from cluster._entrances.cli.main import main
-
-            status = main(args, raises_import_errors)
+        yield
     except compiled.PlainCoresNeeded:
         os.environ[compiled.VARIABLE] = compiled.PLAIN
         restart()
-    gc.freeze()  # the interpreter's last collections would take a seventh of a short command's time
-    sys.exit(status)
 
 
 @contextmanager
