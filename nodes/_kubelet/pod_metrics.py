@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from cluster._base import http1
 from cluster._kubernetes.api import meta, selectors, views
 from cluster._world.rpc import Request, Rpc
 from nodes._kubelet.context import KubeletContext
@@ -96,11 +97,12 @@ async def _get(pipe: Pipe, path: str) -> str:
     """The body of a page; "" if the answer is not 200 OK."""
     if any(character.isspace() for character in path):
         return ""
-    await pipe.write(f"GET {path} HTTP/1.0\r\nAccept: text/plain\r\n\r\n".encode())
+    # In HTTP/1.0 the body is never chunked, and ends with the connection.
+    await pipe.write(http1.encode_request("GET", path, [("Accept", "text/plain")], version="1.0"))
     answer = b""
     while len(answer) < LARGEST_PAGE and (data := await pipe.read()):
         answer += data
-        if not answer.startswith(b"HTTP/"[: len(answer)]):
+        if not http1.may_be_response(answer):
             return ""
     head, _, page = answer.partition(b"\r\n\r\n")
-    return page.decode(errors="replace") if head.split()[1:2] == [b"200"] else ""
+    return page.decode(errors="replace") if http1.status_of(head) == 200 else ""

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urljoin, urlsplit
 
+from cluster._base import http1
 from cluster._world.proc.netns.client import socket_at
 from cluster._world.proc.network.client import connect
 from nodes._network.ports import local_port
@@ -57,10 +58,10 @@ async def _http(dial: Dial, host: str, port: int, detail: Mapping[str, Any]) -> 
     for _ in range(MAX_REDIRECTS):
         headers = {"Host": f"{host}:{port}", "User-Agent": "kube-probe/capstan", "Accept": "*/*", "Connection": "close"}
         headers.update({h["name"]: h.get("value", "") for h in detail.get("httpHeaders") or ()})
-        lines = [f"GET {path} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
-        if any("\r" in line or "\n" in line for line in lines):
+        if any("\r" in text or "\n" in text for text in (path, *headers, *map(str, headers.values()))):
             return ProbeResult(False, "a header or the path contains a line break")
-        code, location = await _exchange(await dial(port), host if scheme == "https" else None, lines)
+        request = http1.encode_request("GET", path, headers.items())
+        code, location = await _exchange(await dial(port), host if scheme == "https" else None, request)
         if not code:
             return ProbeResult(False, "malformed HTTP response")
         if not 200 <= code < 400:
@@ -72,7 +73,7 @@ async def _http(dial: Dial, host: str, port: int, detail: Mapping[str, Any]) -> 
     return ProbeResult(False, f"stopped after {MAX_REDIRECTS} redirects")
 
 
-async def _exchange(sock: socket.socket, tls_name: str | None, lines: list[str]) -> tuple[int, str]:
+async def _exchange(sock: socket.socket, tls_name: str | None, request: bytes) -> tuple[int, str]:
     """The status (0 if the answer is not HTTP), and where a redirect leads."""
     context = None
     if tls_name:
@@ -81,16 +82,10 @@ async def _exchange(sock: socket.socket, tls_name: str | None, lines: list[str])
         context.verify_mode = ssl.CERT_NONE
     reader, writer = await asyncio.open_connection(sock=sock, ssl=context, server_hostname=tls_name, limit=CHUNK)
     with closing(writer):
-        writer.write(("\r\n".join(lines) + "\r\n\r\n").encode())
-        status = (await reader.readline()).decode("latin-1").split()
-        if len(status) < 2 or not status[0].startswith("HTTP/") or not status[1].isdigit():
-            return 0, ""
-        code = int(status[1])
-        while code in REDIRECTS and (line := (await reader.readline()).decode("latin-1").strip()):
-            name, _, value = line.partition(":")
-            if name.lower() == "location":
-                return code, value.strip()
-        return code, ""
+        writer.write(request)
+        code = http1.status_of(await http1.read_status_line(reader))
+        headers = await http1.read_headers(reader) if code in REDIRECTS else {}
+        return code, headers.get("location", "")
 
 
 CHUNK = 64 * 1024

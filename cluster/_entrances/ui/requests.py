@@ -5,13 +5,13 @@ hit of the faults on its way.
 """
 
 import asyncio
-import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote
 
+from cluster._base import http1
 from cluster._base.address_plan import is_in_cluster
 from cluster._base.errors import UsageError
 from cluster._entrances.ui import objects
@@ -77,9 +77,8 @@ def judge(first_bytes: bytes, *, pretends: bool) -> tuple[str, str]:
     """Returns the words and the tone for the beginning of an answer. As for probes, 200 to 399 is success."""
     if not first_bytes:
         return "closed without an answer", "fail"
-    if not (status := re.match(rb"HTTP/\d(?:\.\d)? (\d{3})", first_bytes)):
+    if not (code := http1.status_of(first_bytes)):
         return "an answer that is not HTTP", "unknown"
-    code = int(status[1])
     if pretends and code < 400:
         return f"HTTP {code}, perhaps from a placeholder", "unknown"
     return f"HTTP {code}", "ok" if 200 <= code < 400 else "fail" if code >= 500 else "unknown"
@@ -91,12 +90,8 @@ async def ask(to: Destination, machine: str, source: str, data_path: Path) -> An
         async with asyncio.timeout(TIMEOUT):
             reader, writer = await asyncio.open_connection(sock=await connect(to.ip, to.port, source, data_path))
             try:
-                writer.write(f"GET {quote(to.path)} HTTP/1.1\r\nHost: {to.host}\r\nConnection: close\r\n\r\n".encode())
-                first = await reader.read(64)
-                while first and len(first) < len("HTTP/1.1 200") and b"HTTP/".startswith(first[:5]):
-                    if not (more := await reader.read(64)):
-                        break
-                    first += more
+                writer.write(http1.encode_single_get(to.host, quote(to.path)))
+                first = await http1.read_status_line(reader)
             finally:
                 writer.close()
     except TimeoutError:

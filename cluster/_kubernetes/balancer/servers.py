@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Literal
 
+from cluster._base import http1
 from cluster._base.ticks import until_tick
 
 PROBE_INTERVAL = 0.25
@@ -63,7 +64,7 @@ class HealthProbe:
         self._tls = tls
         self._timeout = silence
         self._changed = changed
-        self._request = f"GET /readyz HTTP/1.1\r\nHost: {server.endpoint.address}\r\nAccept: */*\r\n\r\n".encode()
+        self._request = http1.encode_request("GET", "/readyz", [("Host", server.endpoint.address), ("Accept", "*/*")])
 
     async def run(self, connected: Callable[[str], bool]) -> None:
         """For ever. `connected(machine)`: whether no network fault separates the machine."""
@@ -111,11 +112,9 @@ class HealthProbe:
 
 
 async def _read_status(reader: asyncio.StreamReader) -> int:
-    """Reads one response and returns its status. ValueError if it is invalid, EOFError at the end of the connection."""
-    head = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1")
-    status = int(head.split(" ", 2)[1])
-    for line in head.split("\r\n")[1:]:
-        name, _, value = line.partition(":")
-        if name.lower() == "content-length":
-            await reader.readexactly(int(value))
+    """Reads one response and returns its status. Raises ValueError if none comes, and EOFError for half a body."""
+    if not (status := http1.status_of(await http1.read_status_line(reader))):
+        raise ValueError("the server has sent no HTTP response")
+    headers = await http1.read_headers(reader)
+    await reader.readexactly(int(headers.get("content-length", 0)))
     return status

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._base import http1
 from cluster._base.listing import matching
 from cluster._entrances.cli.tour_parts.report import TourReport
 from cluster._kubernetes.api import views
@@ -87,7 +88,7 @@ async def fetch(ip: str, port: int, timeout: float = _REQUEST_TIMEOUT) -> str:
     async with asyncio.timeout(timeout):
         reader, writer = await asyncio.open_connection(ip, port)
         try:
-            writer.write(f"GET / HTTP/1.1\r\nHost: {ip}\r\nConnection: close\r\n\r\n".encode())
+            writer.write(http1.encode_single_get(ip, "/"))
             data = await reader.read()
         finally:
             writer.close()

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+from cluster._base import http1
 from cluster._base.errors import StatusError
 from cluster._experiments.scenario.http_options import expected_statuses, guessed
 from cluster._experiments.scenario.tcp_options import TcpRequest
@@ -108,11 +109,8 @@ class HttpRequest:
         if self.body or self.method in ("POST", "PUT", "PATCH"):
             headers["content-length"] = str(len(self.body))
         headers |= {name.lower(): str(value) for name, value in self.headers.items()}
-        lines = [
-            f"{self.method} {self.path} HTTP/1.1",
-            *(f"{name.title()}: {value}" for name, value in headers.items()),
-        ]
-        return "\r\n".join([*lines, "", ""]).encode() + self.body
+        titled = [(name.title(), value) for name, value in headers.items()]
+        return http1.encode_request(self.method, self.path, titled, self.body)
 
 
 @dataclass(frozen=True, slots=True)

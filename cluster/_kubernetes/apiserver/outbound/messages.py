@@ -10,6 +10,7 @@ from typing import Any, Protocol
 
 import orjson
 
+from cluster._base import http1
 from cluster._kubernetes.apiserver.outbound.backends import NO_NETWORK, Backend, CallFailed
 
 Headers = Sequence[tuple[str, str]]
@@ -71,13 +72,13 @@ def tokens(headers: Headers, name: str) -> list[str]:
 
 def encode_request(request: Request) -> bytes:
     """Raises CallFailed for a text that would end its line, such as a user's name with a newline."""
-    lines = [f"{name}: {value}" for name, value in request.headers]
+    headers = list(request.headers)
+    lines = (f"{name}: {value}" for name, value in headers)
     if not _TARGET.fullmatch(request.target) or not all(map(_HEADER.fullmatch, lines)):
         raise CallFailed("malformed", "the request's path or one of its headers has a character that HTTP forbids")
     if request.body or request.method in ("POST", "PUT", "PATCH"):
-        lines.append(f"Content-Length: {len(request.body)}")
-    head = "\r\n".join((f"{request.method} {request.target} HTTP/1.1", *lines, "", ""))
-    return head.encode(errors="surrogateescape") + request.body
+        headers.append(("Content-Length", str(len(request.body))))
+    return http1.encode_request(request.method, request.target, headers, request.body)
 
 
 def parse_status_line(line: str) -> tuple[int, bool]:
